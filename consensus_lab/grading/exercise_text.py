@@ -34,6 +34,8 @@ MAY_OPEN_STRING = re.compile(r"\"{3}|'{3}|\\$")
 OPENS_VALUE = re.compile(r"\s+(?:[\w.]+ = |return |[\w.]+\()[rRfF]?(?:\"{3}|'{3})")
 DOCSTRING = re.compile(r"[ \t]+[rR]?(?P<quotes>\"{3}|'{3})")
 """Matches the beginning of an indented line that opens with triple quotes."""
+QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
+"""The statement that stands in for a missing rule."""
 
 
 @dataclass(frozen=True)

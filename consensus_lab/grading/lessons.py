@@ -21,10 +21,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
 from pathlib import Path
+from types import ModuleType
 from typing import NamedTuple
 
 import consensus_lab
 from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
+from consensus_lab.grading.outlines import Outline, outlines_in, without_answers
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput
@@ -32,7 +34,7 @@ from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.sentences import in_paragraphs, language, translated
 from consensus_lab.scenarios.descriptor import gives_way
 from consensus_lab.scenarios.user_files import nearest, read_text
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.scenarios.user_modules import MODULES, load_module
 from consensus_lab.scenarios.usual_names import protocol_called
 
 PACKAGE = Path(consensus_lab.__file__).parent
@@ -215,8 +217,46 @@ class Lesson:
         return translation if (self.folder / translation).is_file() else file
 
     def read(self, file: str) -> str:
-        """The text of a file. Raises BadInput if it is not text."""
-        return read_text(self.folder / file)
+        """The text of a file. That of exercise.py never has a student's answers. Raises BadInput if it is not text."""
+        blank = self._blank_for_edited_template() if file == "exercise.py" else ""
+        return blank or read_text(self.folder / file)
+
+    def shipped_bytes(self, file: str) -> bytes:
+        """Like `read`, but with the file's own encoding and line ends."""
+        blank = self._blank_for_edited_template() if file == "exercise.py" else ""
+        return blank.encode() or (self.folder / file).read_bytes()
+
+    def load_blanks(self) -> ModuleType:
+        """Import exercise.py without a student's answers. Raises BadInput."""
+        template = self.folder / "exercise.py"
+        blank = self._blank_for_edited_template()
+        return MODULES.run_text(blank, template, self.folder) if blank else load_module(template)
+
+    @property
+    def outline(self) -> Outline | None:
+        """What we know about the template of a built-in lesson without reading it."""
+        return None if self.own else outlines_in(self.folder.parent).get(self.name)
+
+    def _blank_for_edited_template(self) -> str:
+        """If a student has written in the lesson's own exercise.py, the text to use in its place. Otherwise empty."""
+        outline = self.outline
+        if outline is None:
+            return ""
+        try:
+            text = read_text(self.folder / "exercise.py", "replace")
+        except BadInput:
+            text = ""  # Whoever grades this file says why it cannot be read.
+        if outline.is_untouched(text) or self._has_exercise_beyond(outline):
+            return ""
+        return without_answers(text, outline)
+
+    def _has_exercise_beyond(self, outline: Outline) -> bool:
+        """Whether a teacher has added an exercise with its tests and its solution, so that the outline is outdated."""
+        if self.is_project or not (self.folder / SOLUTIONS).is_file():
+            return False
+        further_classes = set(DEFINED.findall(self.read(SOLUTIONS))) - {each.name for each in outline.classes}
+        test_classes = DEFINED.findall(self.read("test_exercise.py"))
+        return any(f"Test{name}" in test_classes for name in further_classes)
 
     def parsed(self, file: str) -> ast.Module:
         """The syntax tree of one of the lesson's Python files. Raises BadInput with the line of a syntax error."""
@@ -301,7 +341,7 @@ class Lesson:
             solution = solution_in(self.read(SOLUTIONS), exercise.name, exercise.rules)
             if solution is not None:
                 return solution
-        exercise_class = getattr(load_module(self.folder / "exercise.py"), exercise.name)
+        exercise_class = getattr(self.load_blanks(), exercise.name)
         library_class = exercise_class.__mro__[1]  # its direct base class
         rule = getattr(library_class, exercise.rule)
         # `cleandoc` removes the common indentation, but ignores the first line for that. So an empty line is put first.
@@ -555,6 +595,11 @@ def _similarity(text: str, shipped: str) -> _Similarity:
     return _Similarity(len(defined) / max(1, len(expected)), len(distinctive_imports))
 
 
+def template_of(lesson: Lesson) -> str:
+    """The text of a lesson's exercise.py for a rough comparison, in which undecodable bytes do no harm."""
+    return lesson.read("exercise.py") if lesson.outline else read_text(lesson.folder / "exercise.py", "replace")
+
+
 def _imports_in(text: str) -> set[str]:
     """What a text imports from this package, as names such as "protocols.paxos"."""
     return {name.replace(" import ", ".") for name in IMPORTED.findall(text)}
@@ -571,7 +616,7 @@ def recognized(file: Path) -> str:
     name_in_file = named_in(file)
     similarities: dict[str, _Similarity] = {}
     for lesson in course():
-        similarities[lesson.name] = _similarity(text, read_text(lesson.folder / "exercise.py", "replace"))
+        similarities[lesson.name] = _similarity(text, template_of(lesson))
     names_unknown_lesson = name_in_file and name_in_file not in similarities
     if names_unknown_lesson:
         return name_in_file  # There is no code to compare with, so the name at the top of the file is trusted.

@@ -11,7 +11,6 @@ from consensus_lab.grading import is_of_grader
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
 from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_modules import load_module
 
 EXPLAINS_CONTEXT = "01_two_phase_commit"
 """The lesson whose handout has the table of the methods of `ctx`. Lessons without such a table borrow it."""
@@ -78,7 +77,7 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
     The tables come from the handout, except those that are already part of an exercise's task. A recipe is also told
     what it can't use.
     """
-    namespace = vars(load_module(lesson.folder / "exercise.py"))
+    namespace = vars(lesson.load_blanks())
     all_tasks = "".join(task_of(other, handout) for other in lesson.exercises)
     tables = [table for table in _tables_of_calls(handout) if table not in all_tasks]
     is_recipe = False

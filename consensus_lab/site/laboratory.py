@@ -95,9 +95,8 @@ def _own_parts(lessons: Iterable[Lesson]) -> Iterator[tuple[str, Files]]:
     for lesson in lessons:
         lesson_files = {}
         for name in lesson.files:  # These are the files that a student gets, so the solution is not among them.
-            file = lesson.folder / name
-            if file.is_file():
-                lesson_files[f"consensus_lab/_lessons/{lesson.name}/{file.name}"] = file.read_bytes()
+            if (lesson.folder / name).is_file():
+                lesson_files[f"consensus_lab/_lessons/{lesson.name}/{name}"] = lesson.shipped_bytes(name)
         yield f"lesson-{lesson.name}", lesson_files | _archived_stories_for(lesson) | _earlier_blanks_for(lesson)
 
     for language_code in sorted(set(languages()) - {ENGLISH}):
@@ -114,8 +113,11 @@ def _earlier_blanks_for(lesson: Lesson) -> Files:
     """Return what a lesson that is filled in from earlier work needs to tell that work from the given code."""
     if filler_of(lesson) is None:
         return {}
-    files = [other.folder / name for other in path_lessons() if has_steps(other) for name in ("exercise.py", STEPS)]
-    return {f"consensus_lab/_lessons/{file.parent.name}/{file.name}": file.read_bytes() for file in files}
+    files = {}
+    for other in filter(has_steps, path_lessons()):
+        for name in ("exercise.py", STEPS):
+            files[f"consensus_lab/_lessons/{other.name}/{name}"] = other.shipped_bytes(name)
+    return files
 
 
 def _archived_stories_for(lesson: Lesson) -> Files:

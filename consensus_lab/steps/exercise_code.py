@@ -10,12 +10,19 @@ import ast
 import re
 import tokenize
 
-from consensus_lab.grading.exercise_text import Function, first_line_of, lines_of, parse, set_aside_broken, tokens_of
+from consensus_lab.grading.exercise_text import (
+    QUESTION,
+    Function,
+    first_line_of,
+    lines_of,
+    parse,
+    set_aside_broken,
+    tokens_of,
+)
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.old_versions.blanks import is_released_blank
 from consensus_lab.old_versions.starts import STARTS
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import QUESTION
 
 
 class ExerciseCode:

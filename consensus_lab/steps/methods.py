@@ -16,6 +16,7 @@ from difflib import SequenceMatcher
 from consensus_lab.grading.exercise_text import (
     DOCSTRING,
     HEADER,
+    QUESTION,
     Flaw,
     Function,
     blocks_of,
@@ -38,8 +39,6 @@ from consensus_lab.old_versions.blanks import is_released_blank
 from consensus_lab.steps.files import Step
 
 INDENT = "    "
-QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
-"""The statement that stands in for a missing rule."""
 
 
 @dataclass(frozen=True)
@@ -251,6 +250,8 @@ def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     without_question = QUESTION.sub("", body.method)
     if not lesson.own and is_released_blank(exercise, without_question):
         return True
+    if lesson.outline and lesson.outline.has_untouched_class(text, exercise):
+        return True  # The lesson's own blank may have been overwritten, so it can't be used for the comparison.
     blank = body_of(lesson.read("exercise.py"), exercise)
     if blank is None or "raise NotImplementedError" not in body.method:
         return False

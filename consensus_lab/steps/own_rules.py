@@ -26,7 +26,7 @@ from consensus_lab.scenarios.catalogue import RECIPE, make_cast, part_of, roles
 from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.user_modules import is_recipe, load_module
+from consensus_lab.scenarios.user_modules import is_recipe
 from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.exercise_code import ExerciseCode
 
@@ -80,7 +80,7 @@ def parts_of(lesson: Lesson) -> tuple[Part, ...]:
     """The exercises of a lesson whose classes can run in a protocol. No code of the student's is loaded for this."""
     if lesson.is_project:
         return ()
-    shipped = load_module(lesson.folder / "exercise.py")
+    shipped = lesson.load_blanks()
     parts = []
     for exercise in lesson.exercises:
         base = getattr(shipped, exercise.name).__mro__[1]

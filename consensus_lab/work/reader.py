@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
 
-from consensus_lab.grading.lessons import DEFINED, WRONG, is_secret, lesson_of, recognized
+from consensus_lab.grading.lessons import DEFINED, WRONG, is_secret, lesson_of, recognized, template_of
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.language.bad_input import BadInput
@@ -272,7 +272,7 @@ def _has_answers(file: Path, lesson: str) -> bool:
     if not lesson:
         return False
     try:
-        blank = read_text(lesson_of(file).folder / ANSWERS, "replace")
+        blank = template_of(lesson_of(file))
     except BadInput:
         return False
     text = read_text(file, "replace")

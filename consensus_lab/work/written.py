@@ -32,6 +32,8 @@ def steps_or_none(lesson: Lesson) -> Sequence[Step]:
 def has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
     if text.strip() == lesson.read("exercise.py").strip():
         return False
+    if lesson.outline and lesson.outline.is_untouched(text):  # The lesson's own template may have been overwritten.
+        return False
     # An answer may also stand under another name, or come from a module beside the file.
     has_no_class = not any(class_block(text, exercise.name) for exercise in lesson.exercises)
     return lesson.is_project or has_no_class or bool(answered(text, lesson, steps))
@@ -45,6 +47,29 @@ def answered(text: str, lesson: Lesson, steps: Sequence[Step]) -> list[str]:
         name = exercise.name
         is_blank = method_in(text, name) == method_in(blank, name) or is_unwritten(text, lesson, name)
         if not is_blank and not any(is_as_given(text, lesson, step) for step in steps if step.exercise == name):
+            names.append(name)
+    return names
+
+
+def answers_only_in(book: Workbook, other: Workbook) -> list[str]:
+    """The answers of one file that another lacks, or has in a different form. Raises BadInput.
+
+    A project is a single answer, which goes by the project's name.
+    """
+    lesson = book.lesson
+    steps = steps_or_none(lesson)
+    text = read_text(book.exercise)
+    other_text = read_text(other.exercise)
+    if text == other_text:
+        return []
+    if lesson.is_project:
+        return [lesson.name] if has_work(text, lesson, steps) else []
+    # The checksums cover the helpers of an answer, but can't tell half-written answers apart.
+    versions = book.versions
+    other_versions = other.versions
+    names = []
+    for name in answered(text, lesson, steps):
+        if method_in(text, name) != method_in(other_text, name) or versions.get(name) != other_versions.get(name):
             names.append(name)
     return names
 

@@ -28,7 +28,6 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.schedules import Adversary, Game
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.scenarios.descriptor import descriptors
-from consensus_lab.scenarios.user_modules import load_module
 
 
 @dataclass(frozen=True)
@@ -160,7 +159,7 @@ def _answers_from_library(lesson: Lesson, exercise: Exercise, solution: ast.Clas
 
     The answer is a class with the exercise's name that inherits from the wrong class.
     """
-    exercise_class = getattr(load_module(lesson.folder / "exercise.py"), exercise.name)
+    exercise_class = getattr(lesson.load_blanks(), exercise.name)
     library_class = exercise_class.__mro__[1]  # its direct base class
     for wrong_class, mistake in _wrong_subclasses_of(library_class, exercise).items():
         # The base class is imported inside an expression, so that the answer needs no import statement.

@@ -21,7 +21,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.old_versions.blanks import CHECKSUMS
 from consensus_lab.old_versions.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
 from consensus_lab.steps.earlier_work import filler_of
@@ -56,7 +55,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
     with_title = CHAPTERS.sub("](", whole_handout(lesson))  # Links to chapters lose their folders.
     handout = with_title.partition("\n")[2]
     shipped_code = lesson.read("exercise.py")
-    namespace = vars(load_module(lesson.folder / "exercise.py"))
+    namespace = vars(lesson.load_blanks())
     classes = re.findall(r"^class (\w+)", shipped_code, re.MULTILINE)
     # The page stores this version with a student's text. It depends only on code, so all languages share it.
     version = hashlib.sha256((shipped_code + lesson.read("test_exercise.py")).encode()).hexdigest()[:12]
