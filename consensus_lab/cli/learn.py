@@ -24,7 +24,7 @@ from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dial
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.grade import GraderFailed
-from consensus_lab.grading.lessons import course, find_lesson, lessons, names_of
+from consensus_lab.grading.lessons import Lesson, course, find_lesson, lessons, names_of
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
@@ -209,6 +209,8 @@ def work_on(book: Workbook, *, returns: bool = False) -> None:
             sentence = "no lesson has been started here: to start one, run 'consensus-lab learn start {name}'"
             raise BadInput(tr(sentence, name=book.lesson.name))
         book = ask_to_start(book)
+    elif book.is_template and has_terminal:  # Some keys of the dialogue write into the file.
+        book = copy_of_template(book)
 
     session = LearnSession.of(book)
     session.returns = returns
@@ -235,6 +237,16 @@ def ask_to_start(book: Workbook) -> Workbook:
     return started_book
 
 
+def copy_of_template(template: Workbook) -> Workbook:
+    """Return the copy in which to go on, and say that it has got the answers in the template."""
+    folders = Folders.of_user()
+    folders.remember(template)
+    copy = folders.open(template.lesson)
+    print_lines(folders.news_on(template.lesson) or tr("Using {file}.", file=copy.exercise))
+    click.pause()
+    return copy
+
+
 @command.subcommand("List the lessons and your progress.", "learn list", "learn list --json")
 @click.option(
     "--json",
@@ -244,14 +256,13 @@ def ask_to_start(book: Workbook) -> Workbook:
 )
 def list_command(as_json: bool) -> None:
     """List the lessons, and show your progress in the ones that you have started."""
-    books = [workbook_of(lesson) for lesson in course()]
+    books = [workbook_of(lesson) for lesson in course() if is_readable(lesson)]
     if as_json:
         click.echo(json.dumps([json_row(book) for book in books], indent=2, ensure_ascii=False))
         return
     for book in books:
         click.echo(f"{book.lesson.name:<24} {padded(progress_text(book), 18)} {book.lesson.title}")
-        if book.started and not book.exercise.resolve().is_relative_to(Path.cwd().resolve()):
-            click.echo("  " + tr("in {folder}", folder=book.exercise.parent))
+        print_lines(*indented(place_lines(book)))
         print_lines(*indented(offer_absent_exercises(book)))
     with_units = {book.lesson.name: book for book in books if book.started and book.passed and units_of(book.lesson)}
     if with_units:
@@ -259,6 +270,28 @@ def list_command(as_json: bool) -> None:
             "", tr("The counts above are for whole lessons, with their further exercises. These are your units:")
         )
         print_lines(*indented(progress_lines(with_units)))
+
+
+def is_readable(lesson: Lesson) -> bool:
+    """Whether a lesson's exercises can be read. If not, say why, so that a mistake costs only its own lesson."""
+    try:
+        _ = lesson.exercises
+    except BadInput as error:
+        tell(str(error))
+        return False
+    return True
+
+
+def place_lines(book: Workbook) -> list[str]:
+    """Say where the listed work is, unless it is in the usual place and no other file has different answers."""
+    if not book.started:
+        return []
+    choice = Folders.of_user().notice_of_choice(book)
+    if choice:
+        return [choice]
+    if book.is_template or not book.exercise.resolve().is_relative_to(Path.cwd().resolve()):
+        return [tr("in {folder}", folder=book.exercise.parent)]
+    return []
 
 
 def progress_text(book: Workbook) -> str:
@@ -316,7 +349,11 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     click.echo("  " + tr("Grade   consensus-lab grade {typed}", typed=book.typed))
     click.echo("  " + tr("Ask     consensus-lab learn hint {typed}", typed=book.typed))
     earlier = workbook_of(chosen)
-    if earlier.started and not earlier.exercise.samefile(book.exercise) and not is_untouched(earlier):
+    if earlier.is_edited_template and not is_untouched(earlier) and not force:
+        folders = Folders.of_user()
+        print_lines("", folders.take_along(earlier, book))
+        folders.remember(book)
+    elif earlier.started and not earlier.exercise.samefile(book.exercise) and not is_untouched(earlier):
         sentence = "You already have work on this lesson in {folder}. The lesson's name still leads there."
         click.echo("\n" + tr(sentence, folder=earlier.exercise.parent))
 
@@ -460,6 +497,7 @@ def reset(lesson: str, named: str, yes: bool) -> None:
         raise BadInput(f"all stages of {book.lesson.name} test the same file, so only the whole file can be reset")
     what = tr("{name} in {exercise}", name=only.name, exercise=book.exercise) if only else f"{book.exercise}"
     require_started(book)
+    book.require_copy()
     if not yes and not user_agrees(tr("Restore {what} to its original state?", what=what)):
         fail(tr("{exercise} was not changed", exercise=book.exercise))
     backup = book.reset(only)

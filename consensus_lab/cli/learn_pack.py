@@ -29,8 +29,8 @@ from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.packs import ANSWERS, files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.taking import take_progress
 from consensus_lab.work.unit_progress import progress_lines
-from consensus_lab.work.unpacking import take_progress
 from consensus_lab.work.written import is_untouched
 
 LOADING_SECONDS = 5.0
@@ -137,11 +137,12 @@ def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
     if error and not (half_written and book.lesson.is_project):
         yield from (error, tr("Repair that before you hand in, or the whole file may earn no points."))
     folders = Folders.of_user()
-    if newer_copy := folders.newer_copy(book):
+    newer_copy = folders.newer_copy(book)
+    if newer_copy:
         yield tr(NEWER_WORK, folder=newer_copy.parent)
-    elif elsewhere := folders.answers_elsewhere(book):
-        file, names = elsewhere
-        yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
+    for file, names in folders.answers_elsewhere(book).items():
+        if newer_copy is None or not file.samefile(newer_copy):
+            yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
     # A project may build on the student's answers to earlier lessons, which belong in the pack.
     for missing in sorted(set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()):
         yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)

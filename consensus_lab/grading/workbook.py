@@ -28,13 +28,14 @@ from consensus_lab.grading.exercise_text import (
     with_plain_line_ends,
 )
 from consensus_lab.grading.judged import summed, survived
-from consensus_lab.grading.lessons import STEPS, Exercise, Lesson, is_secret, lesson_of
+from consensus_lab.grading.lessons import PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.grading.projects.used_files import companions, own_modules
 from consensus_lab.grading.reports import Report
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.legacy_encodings import guess_text
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import remembered
 from consensus_lab.scenarios.user_files import DECLARED_ENCODING, python_text, read_text
 from consensus_lab.sim.trace_files import write_whole
@@ -49,6 +50,10 @@ RETRY_PAUSES = (0.01, 0.03, 0.06)
 BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
+NEVER_CHANGED = (
+    "{file} is where the lesson itself lives, so no command changes it. To go on in a copy, run: consensus-lab learn "
+    "start {name}"
+)
 StoredVerdict = Literal["passed", "failed", "untested"]
 
 
@@ -62,20 +67,60 @@ class Workbook:
 
     @property
     def started(self) -> bool:
-        """Whether this is a student's copy, and not the lesson as it is shipped."""
+        """Whether this is a student's file, and not the lesson as it is shipped."""
+        return not self._is_installed_file or self.is_edited_template
+
+    @property
+    def _is_installed_file(self) -> bool:
         # `lesson.own` is true if the lesson is the user's own folder, and not an installed one.
-        return self.lesson.own or self.exercise.resolve() != (self.lesson.folder / "exercise.py").resolve()
+        return not self.lesson.own and self.exercise.resolve() == (self.lesson.folder / "exercise.py").resolve()
+
+    @property
+    def _repository(self) -> Path | None:
+        """The clone or the unpacked ZIP of the course, if this file is its lessons/NAME/exercise.py."""
+        file = self.exercise.resolve()
+        has_its_place = file.parts[-3:] == ("lessons", self.lesson.name, "exercise.py")
+        if self.lesson.own or not has_its_place or not os.path.isfile(file.parents[1] / PATH):
+            return None
+        return file.parents[2]
+
+    @property
+    def is_template(self) -> bool:
+        """Whether this is the lesson's own exercise.py. A student may edit that file, but our commands never do."""
+        return self._is_installed_file or self._repository is not None
+
+    @property
+    def is_edited_template(self) -> bool:
+        """Whether this is lessons/NAME/exercise.py in a repository, and somebody has changed it."""
+        if self._repository is None:
+            return False
+        try:
+            return read_text(self.exercise).strip() != self.lesson.read("exercise.py").strip()
+        except BadInput:
+            return os.path.isfile(self.exercise)  # Whoever opens the file says why it cannot be read.
+
+    def require_copy(self) -> None:
+        """Raise BadInput if this file is a template, which we must not change."""
+        if self.is_template:
+            raise BadInput(tr(NEVER_CHANGED, file=self.exercise, name=self.lesson.name))
 
     @property
     def private(self) -> Path:
         """The hidden folder for traces, backups and progress.
 
-        It is beside the student's file. If the file is the lesson's original, the folder is in the working directory
-        instead, because nothing may be written into an installed lesson. If the working directory is a student's folder
-        for another lesson, this lesson gets a subfolder there, so that the files of the two don't mix.
+        It is beside the student's file, but nothing may be written beside a template. For answers in lessons/, it is at
+        the top of the repository, and for the lesson as it is shipped, it is in the working directory. If that is a
+        student's folder for another lesson, this lesson gets a subfolder, so that the files of the two don't mix.
         """
         if self.original is not None:
             return self.original.private
+        repository = self._repository
+        # Up to release 0.10.0, an installed wheel stored the progress beside the file. It stays there.
+        has_earlier_progress = self.started and os.path.isfile(self.exercise.parent / PRIVATE / "state.json")
+        if repository is not None and not has_earlier_progress:
+            is_in_lessons = Path.cwd().resolve().is_relative_to(repository / "lessons")
+            if self.started or is_in_lessons:
+                return repository / PRIVATE / self.lesson.name
         if self.started:
             return self.exercise.parent / PRIVATE
         local_file = Path("exercise.py")
@@ -424,6 +469,7 @@ class Workbook:
         original = self.lesson.folder / "exercise.py"
         if self.lesson.is_project:
             only = None
+        self.require_copy()
         if self.exercise.resolve() == original.resolve():
             raise BadInput(f"{self.exercise} is the only copy of this lesson here, so it cannot be restored")
         shipped = self.lesson.read("exercise.py")
@@ -450,6 +496,7 @@ class Workbook:
         added = self.absent
         if not added:
             return ()
+        self.require_copy()
         folder = self.exercise.parent
         is_whole_folder = bool(self._tests)  # and not a single file, without a handout or tests
         handouts = [name for name in self.lesson.files if name != "exercise.py"] if is_whole_folder else []
@@ -482,8 +529,7 @@ class Workbook:
 
         If the new text has fewer comments, the old one is backed up, because the student's notes must not get lost.
         """
-        if not self.started:
-            raise BadInput(f"{self.exercise} is where the lesson itself lives; choose another folder")
+        self.require_copy()
         loses_notes = self.exercise.exists() and text.count("#") < self.text.count("#")
         backup = self.back_up(self.exercise) if loses_notes else None
         with writing(self.exercise):
@@ -597,7 +643,7 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
     Raises BadInput if a changed file would be lost. With `force`, such a file is backed up and then replaced.
     """
     book = Workbook(lesson, folder / "exercise.py")
-    if folder.resolve() == lesson.folder.resolve():
+    if book.is_template or folder.resolve() == lesson.folder.resolve():
         raise BadInput(f"{folder} is where the lesson itself lives; choose another folder")
     with writing(folder):
         changed = _changed_files(lesson, folder, lesson.files)
@@ -623,7 +669,7 @@ def _for_students(lesson: Lesson, name: str) -> bytes:
 
     The chapters are not beside a student's folder, so in a handout each link to a chapter becomes its title in italics.
     """
-    shipped = (lesson.folder / name).read_bytes()
+    shipped = lesson.shipped_bytes(name)
     if not name.endswith(".md"):
         return shipped
     # This matches [title](../../site/...). In 0.3.0 the chapters were in course/, and a teacher may still link there.
@@ -644,6 +690,13 @@ def writing(path: Path) -> Iterator[None]:
         yield
     except OSError as error:
         raise BadInput(f"cannot write {error.filename or path}: {error.strerror}") from None
+
+
+def relative_to_cwd(path: Path) -> Path:
+    """A path as the student would type it, for messages. It stays as it is if it is outside the working folder."""
+    with suppress(OSError, ValueError):
+        return path.relative_to(Path.cwd())
+    return path
 
 
 def local_copy(lesson: Lesson) -> Workbook | None:

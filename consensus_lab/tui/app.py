@@ -370,7 +370,10 @@ class SteppingApp(KeysInOrder):
         from consensus_lab.tui.steps.child_commands import run_learn
 
         folders = self.progress.folders
-        self._lend_terminal(partial(run_learn, folders.open(lesson), folders), ["learn", "continue", lesson.name])
+        book = folders.find(lesson)
+        if book is None or not book.is_template:  # `learn` itself takes a template's answers along, and says so.
+            book = folders.open(lesson)
+        self._lend_terminal(partial(run_learn, book, folders), ["learn", "continue", lesson.name])
 
     def run_own_system(self, system: OwnSystem) -> Place | None:
         """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""

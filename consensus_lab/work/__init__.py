@@ -4,7 +4,7 @@
 - `answers` decides which of several files counts, and `written` tells written work from an untouched copy.
 - `archives`, `packs` and `exports` know the formats: any zip, the file to hand in, and the site's export.
 - `folders` finds a lesson's folder by the lesson's name, and `opening` turns a command's argument into a workbook.
-- `merging`, `moving_answers` and `unpacking` bring the work in an archive into the student's folders.
+- `merging`, `moving_answers` and `taking` bring answers from one copy into another, and `unpacking` from an archive.
 - `assignments` grades the main steps of some units, across their lessons.
 - `progress` says in words how far a file is, and `unit_progress` how far a unit is.
 

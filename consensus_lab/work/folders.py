@@ -1,4 +1,14 @@
-"""Finds a learner's folder for a lesson by the lesson's name, and creates that folder as `learn start` does."""
+"""Finds a learner's work on a lesson by the lesson's name, and creates a folder for it as `learn start` does.
+
+**Written work counts before an untouched copy, and otherwise the copy in the more usual place counts,** as in
+`work.answers`. A copy that the user has named always counts.
+
+**Answers in the template, lessons/NAME/exercise.py, are work too.** They count if there are more of them than in the
+copy, or just as many and they were saved later. We never write there, so a command that has to write takes them into
+the copy first.
+
+**If two files have different answers, a command says which one it has used, and a pack which one it has left out.**
+"""
 
 from __future__ import annotations
 
@@ -12,9 +22,9 @@ from itertools import chain, count
 from pathlib import Path
 from uuid import uuid4
 
-from consensus_lab.grading.lessons import DEFINED, HOMES, SOLUTIONS, Lesson, lessons, named_in
+from consensus_lab.grading.lessons import DEFINED, HOMES, PATH, SOLUTIONS, Lesson, lessons, named_in
 from consensus_lab.grading.projects.used_files import own_modules
-from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, start, writing
+from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, relative_to_cwd, start, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
@@ -22,11 +32,13 @@ from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.written import answered, is_untouched, steps_or_none
+from consensus_lab.work.taking import take_answers, take_progress
+from consensus_lab.work.written import answered, answers_only_in, is_untouched, steps_or_none
 
 FILE = "exercise.py"
 SPARE_HOME = "consensus-lab"
 """The folder in the user's home that takes the work if the working folder cannot."""
+TAKEN_ALONG = "Your answers in {template} were taken along into {copy}. Go on in that copy."
 
 
 class LessonInPlace(Lesson):
@@ -62,15 +74,13 @@ def for_learner(lesson: Lesson) -> Lesson:
 
 
 class Folders:
-    """Finds the work on each lesson: in the working folder, or else where it was saved last.
-
-    As in `work.answers`, written work counts before an untouched copy, unless the user has named that copy's folder.
-    """
+    """Finds the work on each lesson: in the working folder, in the course's repository, or where it was saved last."""
 
     def __init__(self, preferences: Preferences) -> None:
         self._preferences = preferences
         self._chosen: dict[str, Path] = {}  # the files that the user has named in a command, by lesson
         self._nearby: dict[str, Path] = {}  # the files beside the lesson that the user is working on
+        self._news: dict[str, str] = {}  # what `open` has done that the user has not been told yet, by lesson
 
     @classmethod
     def of_user(cls) -> Folders:
@@ -82,26 +92,52 @@ class Folders:
 
     def choose(self, book: Workbook) -> None:
         """Use this copy of its lesson, whatever other copies there are."""
-        if book.exercise.resolve() != (book.lesson.folder / FILE).resolve():
+        if not book.is_template and book.exercise.resolve() != (book.lesson.folder / FILE).resolve():
             self._chosen[book.lesson.name] = book.exercise
 
     def find(self, lesson: Lesson) -> Workbook | None:
-        """The learner's copy of a lesson. None if there is none yet."""
+        """The learner's work on a lesson: a copy, or the template with answers in it. None if there is none yet."""
         chosen = self._chosen.get(lesson.name)
         if chosen is not None and os.path.isfile(chosen):
             return Workbook(lesson, self._after_move(chosen))
-        by_path: dict[Path, Path] = {}
-        for file in map(self._after_move, filter(os.path.isfile, self._candidates(lesson))):
-            by_path.setdefault(file.resolve(), file)
-        files = list(by_path.values())
-        renamed = [self._after_move(file) for file in _copies_under_other_names(lesson)]
-        if len(renamed) == 1 and renamed[0].resolve() not in by_path:
-            files += renamed
+        copy = self._find_copy(lesson)
+        books = [copy] if copy else []
+        books += self._answered_templates(lesson)
+        if len(books) < 2:
+            return books[0] if books else None
+        return max(books, key=_how_far)
+
+    def _find_copy(self, lesson: Lesson) -> Workbook | None:
+        files = self._copies(lesson)
         if len(files) < 2:
             return Workbook(lesson, files[0]) if files else None
         written = (file for file in files if not _is_blank(lesson, file))
         writable = (file for file in files if is_writable(file))
         return Workbook(lesson, next(chain(written, writable, files)))
+
+    def _copies(self, lesson: Lesson) -> list[Path]:
+        """The learner's copies of a lesson, beginning with the most usual place."""
+        by_path: dict[Path, Path] = {}
+        for file in map(self._after_move, filter(os.path.isfile, self._candidates(lesson))):
+            by_path.setdefault(file.resolve(), file)
+        renamed = [self._after_move(file) for file in _copies_under_other_names(lesson)]
+        if len(renamed) == 1:
+            by_path.setdefault(renamed[0].resolve(), renamed[0])
+        return [file for file in by_path.values() if not Workbook(lesson, file).is_template]
+
+    def _answered_templates(self, lesson: Lesson) -> list[Workbook]:
+        """The templates that have answers: in the repository that we are in or run from, or where pytest saw them."""
+        folders = [lesson.folder]
+        with suppress(OSError):  # The working folder may have been deleted.
+            folders += [above / "lessons" / lesson.name for above in (Path.cwd(), *Path.cwd().parents)]
+        files = [folder / FILE for folder in folders]
+        for setting in ("templates", "work"):  # Up to release 0.10.0, a step could save its work in a template.
+            remembered = self._remembered(setting).get(lesson.name)
+            if isinstance(remembered, str):
+                files.append(Path(remembered))
+        existing = dict.fromkeys(file.resolve() for file in files if os.path.isfile(file))
+        books = [Workbook(lesson, relative_to_cwd(file)) for file in existing]
+        return [book for book in books if book.is_edited_template and not _is_blank(lesson, book.exercise)]
 
     def files_of_lessons(self) -> list[str]:
         """The absolute paths of the learner's files for the built-in lessons, without the projects."""
@@ -109,8 +145,10 @@ class Folders:
         return [os.path.abspath(book.exercise) for book in books if book is not None]
 
     def open(self, lesson: Lesson) -> Workbook:
-        """The learner's copy of a lesson, which is created if necessary. Raises BadInput."""
-        book = self.find(lesson)
+        """The learner's copy of a lesson, to write in. It is created if necessary. Raises BadInput."""
+        found = self.find(lesson)
+        template = found if found and found.is_template else None
+        book = self._find_copy(lesson) if template else found
         if book is None:
             try:
                 book = start(lesson, self._usual_folder(lesson))
@@ -121,19 +159,43 @@ class Folders:
         elif lesson.own and book.exercise.parent.resolve() == self._usual_folder(lesson).resolve():
             with suppress(BadInput):
                 refresh_authors_copy(book)
+        if template is not None:
+            self._news[lesson.name] = self.take_along(template, book)
         self.remember(book)
         return book
 
+    def take_along(self, template: Workbook, copy: Workbook) -> str:
+        """Bring the answers in a template into a copy, and return the sentences that say so. Raises BadInput."""
+        was_blank = _is_blank(copy.lesson, copy.exercise)
+        details = take_answers(copy, template, other_lessons=copy.lesson.uses)
+        take_progress(copy, template)
+        with suppress(OSError):
+            copy.exercise.touch()  # From now on it is the later file, even if all of its own answers have stayed.
+        self.choose(copy)
+        sentence = tr(TAKEN_ALONG, template=template.exercise, copy=copy.exercise)
+        return sentence if was_blank else " ".join([sentence, *details])
+
+    def news_on(self, lesson: Lesson) -> str:
+        """If `open` has taken answers along, the sentences that say so. They are returned only once."""
+        return self._news.pop(lesson.name, "")
+
     def notice_of(self, book: Workbook) -> str:
-        """If `find` has returned a copy that is not in the usual place, a sentence that says where it is."""
+        """If `find` has had a choice, or has returned a file in an unusual place, a sentence that names the file."""
+        if choice := self.notice_of_choice(book):
+            return choice
         local = local_copy(book.lesson)
         if local is not None and local.exercise.resolve() == book.exercise.resolve():
             return ""
         return self._notice_of_hidden_blank(book) or tr("Using your work in {folder}.", folder=book.exercise.parent)
 
+    def notice_of_choice(self, book: Workbook) -> str:
+        """If other files have different answers, a sentence that says which file is used."""
+        others = tr(", ").join(map(str, self.answers_elsewhere(book)))
+        return tr("Using {file}, and not {other}.", file=book.exercise, other=others) if others else ""
+
     def _notice_of_hidden_blank(self, book: Workbook) -> str:
         local = None if book.lesson.own else local_copy(book.lesson)
-        if local is None or not local.started or self._after_move(local.exercise).resolve() == book.exercise.resolve():
+        if local is None or local.is_template or self._after_move(local.exercise).resolve() == book.exercise.resolve():
             return ""
         if not _is_blank(book.lesson, local.exercise) or _is_blank(book.lesson, book.exercise):
             return ""
@@ -147,8 +209,10 @@ class Folders:
         others = [file for file in _copies_under_other_names(lesson) if self._after_move(file).resolve() != in_use]
         if book is not None and (notice := self._notice_of_hidden_blank(book)):
             return notice
-        if not others or lesson.name in self._chosen:
+        if lesson.name in self._chosen:
             return ""
+        if not others:
+            return self.notice_of_choice(book) if book else ""
         sentence = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
         return tr(sentence, folders=tr(", ").join(str(file.parent) for file in others[:3]))
 
@@ -192,19 +256,18 @@ class Folders:
                 return other
         return None
 
-    def answers_elsewhere(self, book: Workbook) -> tuple[Path, tuple[str, ...]] | None:
-        """The file in which the steps last saved this lesson, and its answers that this workbook lacks, if any."""
-        remembered = self._remembered("work").get(book.lesson.name)
-        if not isinstance(remembered, str):
-            return None
-        with suppress(BadInput):
-            other = Path(remembered)
-            steps = steps_or_none(book.lesson)
-            here = answered(read_text(book.exercise), book.lesson, steps)
-            added = tuple(name for name in answered(read_text(other), book.lesson, steps) if name not in here)
-            if added:
-                return other, added
-        return None
+    def answers_elsewhere(self, book: Workbook) -> dict[Path, list[str]]:
+        """The learner's other files for this lesson, each with its answers that this workbook lacks or has changed."""
+        templates = [template.exercise for template in self._answered_templates(book.lesson)]
+        elsewhere = {}
+        for file in (*self._copies(book.lesson), *templates):
+            if file.resolve() == book.exercise.resolve():
+                continue
+            with suppress(BadInput):  # Whoever opens a file says why it cannot be read.
+                names = answers_only_in(Workbook(book.lesson, file), book)
+                if names:
+                    elsewhere[file] = names
+        return elsewhere
 
     def move_notice(self, book: Workbook) -> str:
         if str(book.exercise) not in self._remembered("moved").values():
@@ -218,7 +281,7 @@ class Folders:
             yield lesson.folder / FILE
         elif not lesson.own:
             local = local_copy(lesson)
-            if local is not None and local.started:
+            if local is not None:
                 yield local.exercise
         yield self._usual_folder(lesson) / FILE
         remembered = self._remembered("work").get(lesson.name)
@@ -232,7 +295,8 @@ class Folders:
             here = Path.cwd().resolve()
         except OSError:  # The working folder has been deleted.
             return Path.home() / SPARE_HOME / lesson.name
-        shipped_folders = (*HOMES, lesson.folder.parent)
+        around = [folder for folder in (here, *here.parents) if os.path.isfile(folder / PATH)]  # a clone's lessons/
+        shipped_folders = (*HOMES, lesson.folder.parent, *around)
         if any(here.is_relative_to(folder.resolve()) for folder in shipped_folders):
             return Path.home() / SPARE_HOME / lesson.name
         is_in_another_lesson = os.path.isfile(FILE) and os.path.isfile("test_exercise.py")
@@ -244,6 +308,11 @@ class Folders:
 
     def remember(self, book: Workbook) -> None:
         """Note where the work on a lesson is. An untouched copy does not make us forget a written one."""
+        if book.is_template:
+            if book.is_edited_template:
+                place = {book.lesson.name: os.path.abspath(book.exercise)}
+                self._preferences.remember("templates", self._remembered("templates") | place)
+            return
         known = self._remembered("work").get(book.lesson.name)
         is_elsewhere = isinstance(known, str) and known != os.path.abspath(book.exercise) and os.path.isfile(known)
         if is_elsewhere and _is_blank(book.lesson, book.exercise) and not _is_blank(book.lesson, Path(str(known))):
@@ -258,6 +327,15 @@ def _is_blank(lesson: Lesson, file: Path) -> bool:
         return is_untouched(Workbook(lesson, file))
     except BadInput:
         return False  # Whoever opens the file says why it cannot be read.
+
+
+def _how_far(book: Workbook) -> tuple[bool, int, int]:
+    """Whether a file has any work, how many answers it has, and when it was saved."""
+    try:
+        answers = answered(read_text(book.exercise), book.lesson, steps_or_none(book.lesson))
+    except BadInput:
+        answers = []  # Whoever opens the file says why it cannot be read.
+    return not _is_blank(book.lesson, book.exercise), len(answers), book.exercise.stat().st_mtime_ns
 
 
 def is_writable(file: Path) -> bool:

@@ -1,29 +1,20 @@
-"""Brings the work in a pack, a zip or an export into the student's own folders, where it can be continued.
-
-`work.merging` decides which answers stay. Every other version goes to the backups, where a step's editor finds it.
-"""
+"""Brings the work in a pack, a zip or an export into the student's own folders, where it can be continued."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field, replace
-from pathlib import Path
+from dataclasses import dataclass, field
 
-from consensus_lab.grading.projects.used_files import companions, handed_in_as
-from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.work.answers import Work
 from consensus_lab.work.exports import Export
 from consensus_lab.work.folders import Folders, for_learner
-from consensus_lab.work.merging import Copy, merged
-from consensus_lab.work.moving_answers import is_tested_alike
 from consensus_lab.work.opening import chosen_answers
 from consensus_lab.work.packs import ANSWERS
-from consensus_lab.work.written import steps_or_none
+from consensus_lab.work.taking import take_answers, take_progress
 
-HOW_TO_SEE = "To see the other version of a rule, press Esc and then v in its step's editor."
 APPENDED = (
     "An earlier version of consensus-lab has saved Python code at the end of {source}. That code was not unpacked, so "
     "copy it by hand if you need it."
@@ -51,7 +42,8 @@ def unpack(work: Work, folders: Folders) -> Unpacked:
         if answers.is_untouched and read_text(theirs.exercise) == theirs.lesson.read(ANSWERS):
             continue
         ours = folders.open(for_learner(theirs.lesson))
-        notes = _take_answers(ours, theirs, work)
+        unpacked.notes += filter(None, [folders.news_on(ours.lesson)])
+        notes = take_answers(ours, theirs, work.main_lessons)
         if answers.is_untouched:  # It may have comments, which are now among the backups.
             continue
         unpacked.notes += notes
@@ -61,86 +53,3 @@ def unpack(work: Work, folders: Folders) -> Unpacked:
     if unpacked.export is not None and unpacked.export.has_appended_code:
         unpacked.notes.append(tr(APPENDED, source=work.source))
     return unpacked
-
-
-def _take_answers(ours: Workbook, theirs: Workbook, work: Work) -> list[str]:
-    """Merge their files into ours, and return the sentences that say what went where."""
-    lesson = ours.lesson
-    their_paths = {ANSWERS: theirs.exercise} | companions(lesson, theirs.exercise)
-    for name in work.main_lessons:  # A copy of another lesson's file would hide later work on that lesson.
-        their_paths.pop(handed_in_as(name), None)
-    their_texts = {name: read_text(file) for name, file in their_paths.items()}
-    result = merged(lesson, steps_or_none(lesson), Copy.of(ours), replace(Copy.of(theirs), files=their_texts))
-
-    def our_path(name: str) -> Path:
-        return ours.exercise if name == ANSWERS else ours.exercise.with_name(name)
-
-    # Everything is backed up before anything is overwritten. That includes the modules that no answer imports.
-    unused = {file.name: file for file in theirs.exercise.parent.glob("*.py") if file.name not in lesson.files}
-    their_backups = [
-        _keep(ours, file, our_path(name))
-        for name, file in (their_paths | unused).items()
-        if result.files.get(name) != read_text(file, "replace")
-    ]
-    old_texts = {name: read_text(our_path(name)) for name in result.files if our_path(name).is_file()}
-    changed = [name for name, text in result.files.items() if old_texts.get(name) != text]
-    overwritten = [name for name in changed if old_texts.get(name) not in (None, lesson.read(ANSWERS))]
-    our_backups = [_keep(ours, our_path(name), our_path(name)) for name in overwritten]
-    for name in changed:
-        if result.files[name] == their_texts[name]:  # A project's verdicts hold only for the very same bytes.
-            with writing(our_path(name)):
-                write_whole(our_path(name), their_paths[name].read_bytes())
-        else:
-            ours.write(result.files[name])
-
-    places = [tr(", ").join(map(str, backups)) for backups in (our_backups, their_backups)]
-    notes = list(result.sentences(lesson, str(ours.exercise), *places))
-    if ours.lesson_has_steps and (result.replaced or result.stayed or result.blocked):
-        notes.append(tr(HOW_TO_SEE))
-    return notes
-
-
-def _keep(book: Workbook, file: Path, named_like: Path) -> Path:
-    """Put a file among the backups, unless the same file is already there. Returns its path there."""
-    with writing(book.backups):
-        data = file.read_bytes()
-        for backup in book.backups.glob("*.py"):
-            if backup.stem.rpartition("-")[0] == named_like.stem and backup.read_bytes() == data:
-                return backup
-        backup = book.unused_backup(named_like)
-        book.backups.mkdir(parents=True, exist_ok=True)
-        write_whole(backup, data)
-    return backup
-
-
-def take_progress(ours: Workbook, theirs: Workbook) -> None:
-    """Take over the hints that were opened, and each verdict on code that our file now has and has not passed with."""
-    progress = ours.progress
-    versions = ours.versions
-    their_versions = theirs.versions
-    our_passes = ours.passed
-    our_files, their_files = (Copy.of(book).files for book in (ours, theirs))
-    news = {}
-    for name, verdict in theirs.verdicts.items():
-        if verdict == "untested" or name in our_passes or name not in versions:
-            continue
-        # The checksum of a project also covers the lessons that it builds on.
-        has_only_moved = not ours.lesson.is_project and is_tested_alike(ours.lesson, name, our_files, their_files)
-        if versions[name] == their_versions[name] or has_only_moved:
-            news[name] = verdict
-    passed = [name for name, verdict in news.items() if verdict == "passed"]
-    failed = [name for name, verdict in news.items() if verdict == "failed"]
-    # Our points for these exercises may be those of an answer that has just been replaced.
-    points = {name: earned for name, earned in progress.get("points", {}).items() if name not in news}
-    points |= {name: earned for name, earned in theirs.progress.get("points", {}).items() if name in news}
-    our_failures = {name: version for name, version in progress.get("failed", {}).items() if name not in news}
-    shortcomings = {name: notes for name, notes in progress.get("shortcomings", {}).items() if name not in news}
-    shortcomings |= {name: notes for name, notes in theirs.shortcomings.items() if name in news}
-    ours.remember(
-        passed=sorted(ours.once_passed.union(passed).difference(failed)),
-        versions=progress.get("versions", {}) | {name: versions[name] for name in passed},
-        points=points,
-        shortcomings=shortcomings,
-        failed=our_failures | {name: versions[name] for name in failed},
-        hints=theirs.progress.get("hints", {}) | progress.get("hints", {}),
-    )

@@ -53,4 +53,4 @@ def workbooks_beside(book: Workbook) -> list[Workbook]:
     """The copies of built-in lessons beside this one's folder, which is where `learn` begins the next lesson."""
     parent = Path(os.path.abspath(book.exercise)).parent.parent
     books = [Workbook(lesson, parent / lesson.name / FILE) for lesson in lessons()]
-    return [other for other in books if os.path.isfile(other.exercise) and other.started]
+    return [other for other in books if os.path.isfile(other.exercise) and not other.is_template]

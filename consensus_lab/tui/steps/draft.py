@@ -25,8 +25,9 @@ class Draft:
         self._lesson = lesson
         self._step = step
         self._folders = folders
-        self.notice = folders.other_copies_notice(lesson)  # for the learner, until the next key
+        notice = folders.other_copies_notice(lesson)
         self.book = folders.open(lesson)
+        self.notice = folders.news_on(lesson) or notice  # for the learner, until the next key
         self.file_text = self.book.text  # the whole file, as it was last read or written
         # We look for the method again only if another program changes the file. So nothing that is typed can move it.
         self._body = body_for_writing(self.file_text, lesson, step.exercise)

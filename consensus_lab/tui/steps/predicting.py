@@ -56,7 +56,7 @@ class PredictionScreen(ExerciseScreen):
         self.book = book
         self.questions = questions
         self.choices = self._stored_choices()
-        self.notice = ""
+        self.notice = walk.progress.folders.news_on(walk.lesson)
         self.index = 0  # of the question in sight
         self.at = 0  # the round in sight
         self._cleared: dict[str, str] = {}  # the answers that "Start over" has removed

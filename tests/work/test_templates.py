@@ -1,0 +1,150 @@
+"""Answers that a student writes into lessons/NAME/exercise.py count, and no command writes there."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.grading import lessons as lessons_module
+from consensus_lab.grading.exercise_text import with_exercise_of
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.steps.files import steps_of
+from consensus_lab.tui.steps.draft import Draft
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.opening import open_workbook
+from tests.cli.test_commands import invoke
+from tests.conftest import REPO
+from tests.work.students import answer, contents
+
+NAME = "03_paxos"
+TEMPLATE = Path("lessons", NAME, "exercise.py")
+COPY = Path(NAME, "exercise.py")
+
+
+@pytest.fixture(autouse=True, params=["make", "wheel"])
+def clone(request, elsewhere, tmp_path, monkeypatch):
+    """After `make`, the clone's templates are the only ones. A wheel has its own."""
+    shutil.copytree(REPO / "lessons", "lessons", ignore=shutil.ignore_patterns("__pycache__", "wrong_answers_*"))
+    monkeypatch.setenv("HOME", str(tmp_path / "home"))
+    monkeypatch.setenv("USERPROFILE", str(tmp_path / "home"))
+    if request.param == "make":
+        monkeypatch.setattr(lessons_module, "HOMES", (tmp_path / "lessons",))
+
+
+def write_in_template(*exercises, saved_at=None):
+    text = TEMPLATE.read_text("utf-8")
+    for exercise in exercises:
+        text = with_exercise_of(text, find_lesson(NAME).read("solution.py"), exercise)
+    TEMPLATE.write_text(text, "utf-8")
+    if saved_at is not None:
+        os.utime(TEMPLATE, (saved_at, saved_at))
+
+
+def output_of(*words):
+    return " ".join(invoke(*words).output.split())
+
+
+def packed_text():
+    return open_workbook("Ada-consensus-lab.zip").text
+
+
+def test_an_untouched_clone_has_no_work():
+    assert output_of("learn", "list").count("not started here") == len(lessons())
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 2
+
+
+@pytest.mark.long
+def test_answers_in_a_template_are_graded_listed_and_packed_even_beside_a_syntax_error():
+    write_in_template("VotingAcceptor")
+    TEMPLATE.write_text(TEMPLATE.read_text("utf-8") + "    def more(self:\n", "utf-8")
+    before = contents(Path("lessons"))
+    assert "6 of 33 points" in output_of("grade", "paxos")
+    assert f"{NAME} 1/7 passed Paxos in {TEMPLATE.parent}" in output_of("learn", "list")
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 0
+    assert "6 of 33 points" in output_of("grade", "Ada-consensus-lab.zip")
+    assert {file: data for file, data in contents(Path("lessons")).items() if file.suffix != ".pyc"} == before
+
+
+@pytest.mark.parametrize("words", [["reset", "paxos", "--yes"], ["start", "paxos", str(TEMPLATE.parent), "--force"]])
+def test_no_command_changes_a_template(words):
+    write_in_template("VotingAcceptor")
+    before = contents(Path("lessons"))
+    refused = invoke("learn", *words)
+    assert (refused.exit_code, "where the lesson itself lives" in refused.output) == (2, True)
+    assert contents(Path("lessons")) == before
+
+
+@pytest.mark.parametrize("place", [".", "lessons", f"lessons/{NAME}"])
+def test_a_step_takes_the_answers_and_their_modules_into_a_copy(place, monkeypatch):
+    write_in_template("VotingAcceptor")
+    TEMPLATE.write_text(TEMPLATE.read_text("utf-8") + "import helpers\n", "utf-8")
+    TEMPLATE.with_name("helpers.py").write_text("MAJORITY = 2\n", "utf-8")
+    templates = Path("lessons").absolute()
+    before = contents(templates)
+    monkeypatch.chdir(place)
+    lesson = find_lesson(NAME)
+    step = next(step for step in steps_of(lesson).all if step.exercise == "PromisingAcceptor")
+    draft = Draft(lesson, step, Folders.of_user())
+    assert "were taken along" in draft.notice
+    assert draft.book.exercise.read_bytes() == before[templates / NAME / "exercise.py"]
+    assert draft.book.exercise.with_name("helpers.py").is_file()
+    assert list(draft.book.backups.glob("*")) == [], "neither a blank nor a solution is kept"
+    draft.edit("def promise(self, prepare, ctx):\n    pass\n")
+    assert contents(templates) == before
+    assert Draft(lesson, step, Folders.of_user()).notice == ""
+
+
+def test_starting_takes_the_answers_along_unless_it_is_a_fresh_start():
+    write_in_template("VotingAcceptor")
+    assert "were taken along" in output_of("learn", "start", "paxos")
+    assert COPY.read_bytes() == TEMPLATE.read_bytes()
+    assert f"already have work on this lesson in {TEMPLATE.parent}" in output_of("learn", "start", "paxos", "--force")
+    assert "ctx.broadcast" not in COPY.read_text("utf-8")
+
+
+@pytest.mark.parametrize(
+    ("in_template", "saved_at", "used", "left_out"),
+    [
+        (["VotingAcceptor"], 0, COPY, TEMPLATE),
+        (["VotingAcceptor"], 2**32, TEMPLATE, COPY),
+        (["VotingAcceptor", "CountingLearner"], 0, TEMPLATE, COPY),
+    ],
+    ids=["earlier", "later", "more"],
+)
+def test_of_two_files_with_different_answers_both_are_named(in_template, saved_at, used, left_out):
+    answer(start(find_lesson(NAME), COPY.parent), "PromisingAcceptor")
+    write_in_template(*in_template, saved_at=saved_at)
+    choice = f"Using {used}, and not {left_out}."
+    assert choice in output_of("learn", "list")
+    assert choice in output_of("learn", "hint", "paxos")
+    assert f"{left_out} has answers that are not in the pack" in output_of("learn", "pack", "--all", "Ada")
+    assert packed_text() == used.read_text("utf-8")
+
+
+def test_later_answers_in_the_template_join_those_of_the_copy():
+    lesson = find_lesson(NAME)
+    answer(start(lesson, COPY.parent), "PromisingAcceptor")
+    write_in_template("VotingAcceptor", "CountingLearner")
+    assert Folders.of_user().open(lesson).exercise == COPY
+    assert "not in the pack" not in output_of("learn", "pack", "--all", "Ada")
+    assert packed_text().count("raise NotImplementedError") == len(lesson.exercises) - 3
+
+
+def test_a_template_that_was_graded_is_found_from_another_folder(tmp_path_factory, monkeypatch):
+    write_in_template("VotingAcceptor")
+    template = TEMPLATE.resolve()
+    Folders.of_user().remember(Workbook(find_lesson(NAME), TEMPLATE))
+    monkeypatch.chdir(tmp_path_factory.mktemp("desktop"))
+    rows = json.loads(invoke("learn", "list", "--json").stdout)
+    assert [row["folder"] for row in rows if row["folder"]] == [str(template.parent)]
+
+
+def test_a_teachers_lesson_with_a_syntax_error_costs_only_its_own_row():
+    assert invoke("new", "lesson", "mine").exit_code == 0
+    (file,) = Path().glob("*_mine/exercise.py")
+    file.write_text(file.read_text("utf-8") + "def (\n", "utf-8")
+    listed = invoke("learn", "list")
+    assert (listed.exit_code, NAME in listed.stdout, "SyntaxError" in listed.stderr) == (0, True, True)
