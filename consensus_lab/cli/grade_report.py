@@ -419,7 +419,7 @@ def point_out_missing_dot(subcommand: str, typed: str, opened: Workbook) -> None
     click.get_current_context().call_on_close(lambda: click.echo(note, err=True))
 
 
-def _announce_next(book: Workbook, exercise: Exercise) -> str:
+def announce_next(book: Workbook, exercise: Exercise) -> str:
     if book.lesson.is_project:
         return tr("Next is stage {number}: {question}", number=exercise.number, question=exercise.question)
     return tr("Next is exercise {number}: {question}", number=exercise.number, question=exercise.question)
@@ -427,7 +427,7 @@ def _announce_next(book: Workbook, exercise: Exercise) -> str:
 
 def _after_a_failure(book: Workbook, report: Report, exercise: Exercise, failure: Result) -> Iterator[str]:
     """Name the exercise to work on, and give the command that shows its failure, or else the one for a hint."""
-    yield "  " + _announce_next(book, exercise)
+    yield "  " + announce_next(book, exercise)
     failed = [name for name, results in report.exercises.items() if verdict(results) == "fail"]
     if book.lesson.is_project and len(failed) > 1:
         tip = "To see a stage's failure in full, grade it alone, as in grade {typed} {number}."
@@ -461,7 +461,7 @@ def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> 
     if not remaining and not book.lesson.is_project:
         remaining = [exercise for exercise in book.stale if exercise.name not in report.passed]
     if remaining:
-        yield _announce_next(book, remaining[0])
+        yield announce_next(book, remaining[0])
         yield tr(
             "To grade only this one: consensus-lab grade {typed} {number}", number=remaining[0].number, typed=book.typed
         )
@@ -480,7 +480,7 @@ def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> 
                 yield tr("Exercise {number} is optional, and earns extra points.", number=stage.number)
     if not _lacks_required(book, report):
         yield from _own_board_lines(book)
-    yield from _end_of_lesson(book, report)
+    yield from end_of_lesson(book, report)
 
 
 def _lacks_required(book: Workbook, report: Report) -> bool:
@@ -501,7 +501,7 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
         yield tr("{offer}: use learn run {typed} {number}.", offer=board.offer, typed=book.typed, number=board.number)
 
 
-def _end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
+def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
     """Name the next lesson. This one is not called done if the student's file lacks one of its exercises."""
     next_lesson = lesson_after(book.lesson)
     is_project = book.lesson.is_project
@@ -710,7 +710,7 @@ def short_failure(result: Result, width: int, height: int) -> list[str]:
     if free_rows <= 0:
         detail_rows = []
     elif len(detail_rows) > free_rows:
-        detail_rows = _shortened(details, width, free_rows)
+        detail_rows = shortened_details(details, width, free_rows)
     return [*cause_rows, *detail_rows, *key_rows]
 
 
@@ -723,7 +723,7 @@ def shortened_pass(lines: list[str], width: int, height: int) -> list[str]:
     return [*rows[: max(height - 1, 1)], omission]
 
 
-def _shortened(details: list[str], width: int, height: int) -> list[str]:
+def shortened_details(details: list[str], width: int, height: int) -> list[str]:
     """Cut the details of a failure down to `height` rows, one of which says that something is missing.
 
     A plain text loses its end. A run of numbered steps loses its first steps instead, because its last steps and the

@@ -54,6 +54,12 @@ PROBE = "__lesson_check__"
 
 A test that finds the variable there knows that none of the methods is written yet.
 """
+untold_runs: ContextVar[str] = ContextVar("untold_runs", default="none")
+"""The failures that get neither steps nor a trace: "none", those of "unwritten" rules, or "all".
+
+A screen needs the run of an unwritten rule to pose a prediction. Plain pytest doesn't, and an untouched project fails
+in ways that have nothing to do with the student.
+"""
 
 
 class Refuted(AssertionError):
@@ -131,6 +137,7 @@ class Finding:
     given: int | None = None  # the number of setup steps, if the student supplies a schedule or a guess instead of code
     when: str = ""  # the case in words, which is shown in place of the number of the step
     question: str = ""  # what the rule asks the student, if it is not written yet
+    unwritten_rule: str = ""  # that rule, as Class.method
     plain_claim: str = ""  # the claim for a screen, beginning with one plain sentence about the mistake
 
     def refute(self, case: object = None) -> NoReturn:
@@ -140,10 +147,14 @@ class Finding:
         failure = Failure.of(self.headline)._replace(
             plain_reason=self.plain_claim,
             question=self.question,
+            unwritten_rule=self.unwritten_rule,
             has_raised=isinstance(error, Exception),
             case=self.failing,
             setting=self._setting,
         )
+        untold = untold_runs.get()
+        if untold == "all" or (untold == "unwritten" and self.kind is NotWritten):
+            raise self.kind(failure._replace(setting=""), self, case or self.cast) from None
         raise self.kind(self._with_run(failure), self, case or self.cast) from None
 
     @property
@@ -247,7 +258,9 @@ class Finding:
 
     def unwritten(self, error: NotImplementedError) -> Finding:
         """A copy of this finding for a rule that is not written yet, and has raised this error."""
-        return replace(self, claim=asks(error), question=unwritten(error).question, kind=NotWritten)
+        asked = unwritten(error)
+        finding = replace(self, claim=asked.reason, kind=NotWritten)
+        return replace(finding, question=asked.question, unwritten_rule=asked.unwritten_rule)
 
 
 def plain_reason(claim: str, rule: str) -> str:
@@ -320,8 +333,9 @@ def asks(error: BaseException) -> str:
 
 def unwritten(error: BaseException) -> Failure:
     """The failure of a method that is not written yet, and has raised this error."""
-    question = tr("{rule} asks: {error}", rule=rule_that_raised(error), error=translated(str(error)))
-    return Failure.of(asks(error))._replace(question=question)
+    rule = rule_that_raised(error)
+    question = tr("{rule} asks: {error}", rule=rule, error=translated(str(error)))
+    return Failure.of(asks(error))._replace(question=question, unwritten_rule=rule)
 
 
 def not_written(error: NotImplementedError, case: object) -> NotWritten:

@@ -146,7 +146,7 @@ def answer_to(method: Callable[[Puzzle], object], puzzle: Puzzle, finding: Findi
         if isinstance(error, KeyError) and isinstance(puzzle, Story) and error.args == (puzzle.name,):
             reason = tr("not written yet: {rule} has no choice for '{name}'", rule=finding.rule, name=puzzle.name)
             question = tr("{rule} has no choice for '{name}'", rule=finding.rule, name=puzzle.name)
-            replace(finding, claim=reason, question=question, kind=NotWritten).refute()
+            replace(finding, claim=reason, question=question, unwritten_rule=finding.rule, kind=NotWritten).refute()
         where = _place_in_method(error, name)
         reason = tr(
             "{name} raised {kind}: {error}{where}", name=name, kind=type(error).__name__, error=error, where=where

@@ -227,7 +227,6 @@ def test_plain_pytest_shows_points_and_claims(book: Workbook, ini: Path | None):
     assert ran.returncode == 1
     assert "not written yet: CountingCoordinator.count_vote asks: " in ran.stdout
     assert "   0 of 35   in all" in ran.stdout
-    assert "Look at it: consensus-lab play .consensus-lab/CountingCoordinator-" in ran.stdout
     assert "INTERNALERROR" not in ran.stdout + ran.stderr
     assert "Warning" not in ran.stdout
 

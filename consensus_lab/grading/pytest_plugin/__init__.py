@@ -7,6 +7,7 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 - `ledger` limits each test and records its points, in both kinds of run.
 - `logged_run` has the hooks for `grade`. They write the log from which `grading.grade` makes the report.
 - `plain_run` has the hooks for plain pytest, which give it the same verdict as `grade`.
+- `cli.pytest_summary` prints the end of a plain run, with the words of `grade`.
 """
 
 from __future__ import annotations
@@ -17,13 +18,14 @@ prevent_shadowing()  # The imports below need modules such as `queue`.
 
 import gc
 from collections.abc import Iterator
+from importlib import import_module
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
 from consensus_lab.grading.difference_from_library import taught
-from consensus_lab.grading.findings import title
+from consensus_lab.grading.findings import title, untold_runs
 from consensus_lab.grading.lessons import Lesson, lesson_of
 from consensus_lab.grading.pictures.failures import taught_in
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
@@ -31,6 +33,7 @@ from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
 from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
 from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load_for
+from consensus_lab.grading.workbook import PRIVATE, Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.time_limit import in_browser
@@ -39,13 +42,15 @@ from consensus_lab.sim.trace_files import Filing, filing
 # The names under which two of the plugins are registered with pytest.
 LEDGER = "consensus-lab-ledger"
 LOGGED = "consensus-lab-logged-run"
+SUMMARY = "consensus_lab.cli.pytest_summary"
+"""This plugin belongs to the layer of the commands. A lesson's conftest.py names only us, so we load it by its name."""
 
 
 @pytest.fixture
 def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     """The classes of exercise.py: the one being graded, or the one beside the test."""
     path = exercise_beside(request.path, request.config)
-    traces_folder = Path(request.config.getoption("lab_traces", None) or path.parent / ".consensus-lab")
+    traces_folder = Path(request.config.getoption("lab_traces", None) or _traces_for(path))
     # While the test runs, these context variables tell a failure where to save its trace and what its test is called.
     filing_token = filing.set(Filing(traces_folder, trace_name(request.node)))
     title_token = title.set(describe_test(request.node)["name"])
@@ -58,6 +63,7 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
     orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
     taught_token = taught.set(_words_of(orders.lesson))
+    untold_token = untold_runs.set(all_orders.untold_runs if logged_run else "unwritten")
     try:
         module = logged_run.load(path) if logged_run else load_for(exercise_of(request.node), path)
         yield Submission(path, module, orders)
@@ -65,6 +71,15 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
         filing.reset(filing_token)
         title.reset(title_token)
         taught.reset(taught_token)
+        untold_runs.reset(untold_token)
+
+
+def _traces_for(exercise: Path) -> Path:
+    """The folder for the traces of a test that runs in pytest's own process."""
+    try:
+        return Workbook(lesson_of(exercise), exercise).traces.absolute()
+    except BadInput:
+        return exercise.parent / PRIVATE
 
 
 def _words_of(lesson_folder: str) -> frozenset[str] | None:
@@ -98,4 +113,6 @@ def pytest_configure(config: pytest.Config) -> None:
     if config.getoption("lab_log", None):
         config.pluginmanager.register(LoggedRun(ledger, config), LOGGED)
     else:
-        config.pluginmanager.register(PlainRun(ledger))
+        plain_run = PlainRun(ledger)
+        config.pluginmanager.register(plain_run)
+        config.pluginmanager.register(import_module(SUMMARY).Summary(plain_run, config))

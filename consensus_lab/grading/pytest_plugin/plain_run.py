@@ -11,8 +11,9 @@ from __future__ import annotations
 
 import re
 import sys
-from collections.abc import Iterator
-from contextlib import suppress
+from collections import defaultdict
+from collections.abc import Generator, Iterator
+from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
 from types import ModuleType
@@ -24,12 +25,12 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.findings import NotJudged, is_requirement
 from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade, why_not_started
 from consensus_lab.grading.lessons import lesson_of
-from consensus_lab.grading.pytest_plugin.items import line_number
+from consensus_lab.grading.pytest_plugin.items import exercise_of, line_number, why_left_out
 from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
 from consensus_lab.grading.pytest_plugin.submission import exercise_beside
-from consensus_lab.grading.reports import Report, Result, lending, without_repeats
+from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.events import CollectedTest
-from consensus_lab.grading.workbook import Workbook
+from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import runnable
@@ -49,16 +50,36 @@ DEBUGS = re.compile(r"^[^#\n]*\b(breakpoint|set_trace)\(", re.MULTILINE)
 """Matches a call of `breakpoint` or `set_trace` that is not commented out."""
 
 
+@dataclass
+class TestedLesson:
+    """What a plain run knows about one test_exercise.py. The ids of its tests are those of the grader."""
+
+    book: Workbook | None = None  # None if `grade` refuses the student's file
+    uses_grader: bool = False  # Otherwise the tests run in pytest's own process, and there is no report.
+    offered: dict[str, str] = field(default_factory=dict)  # the exercise of each test that could have been selected
+    tests: list[CollectedTest] = field(default_factory=list)  # the selected tests that earn points
+    report: Report | None = None  # what `grade` has returned
+    outcomes: dict[str, pytest.TestReport] = field(default_factory=dict)  # what pytest was told of each test
+
+    def on_whole_exercises(self) -> Report | None:
+        """The report without the exercises of which only some tests were selected, since those prove no pass."""
+        if self.report is None:
+            return None
+        graded = {result.id for result in self.report.results}
+        partly_graded = {exercise for test, exercise in self.offered.items() if test not in graded}
+        results = tuple(result for result in self.report.results if result.exercise not in partly_graded)
+        return replace(self.report, results=results)
+
+
 class PlainRun:
     """The hooks of a plain run of pytest, which may cover several folders. The `ledger` adds up the points."""
 
     def __init__(self, ledger: Ledger) -> None:
-        self._ledger = ledger
-        # The keys of these three dictionaries are the paths of the student's copies of test_exercise.py.
-        self._workbooks: dict[Path, Workbook] = {}  # the student's files that `grade` is to test
+        self.ledger = ledger
+        # The keys of these two dictionaries are the paths of the student's copies of test_exercise.py.
+        self.lessons: defaultdict[Path, TestedLesson] = defaultdict(TestedLesson)
         self._changed_copies: dict[Path, str] = {}  # the module name of each copy that differs from the original
-        self._reports: dict[Path, Report] = {}  # what `grade` has returned
-        self._notes: list[str] = []  # sentences for the summary at the end
+        self.notes: list[str] = []  # sentences for the summary at the end
         self._is_conclusive = True
 
     # -- collecting --------------------------------------------------------------------------------------------------
@@ -69,16 +90,16 @@ class PlainRun:
             return None
         exercise = exercise_beside(module_path, parent.config)
         try:
-            book = Workbook(lesson_of(exercise), _relative_to_cwd(exercise))
+            book = Workbook(lesson_of(exercise), relative_to_cwd(exercise))
         except BadInput as error:  # `grade` refuses this file
             if not exercise.exists():
                 raise parent.CollectError(str(error)) from None
-            self._notes += [str(error), tr(IN_THIS_PROCESS)]
+            self.notes += [str(error), tr(IN_THIS_PROCESS)]
             return None
-        if _is_debugged(parent.config, exercise):
-            self._notes.append(tr(IN_THIS_PROCESS))
-        else:
-            self._workbooks[module_path] = book
+        is_debugged = _is_debugged(parent.config, exercise)
+        if is_debugged:
+            self.notes.append(tr(IN_THIS_PROCESS))
+        self.lessons[module_path] = TestedLesson(book, uses_grader=not is_debugged)
         module: pytest.Module = pytest.Module.from_parent(parent, path=module_path)
         is_students_copy = (book.lesson.folder / LESSON_TESTS).resolve() != module_path.resolve()
         if is_students_copy:
@@ -102,13 +123,24 @@ class PlainRun:
         is_unchanged = read_text(copy.path, "replace").splitlines() == book.lesson.read(LESSON_TESTS).splitlines()
         if is_unchanged:
             return lesson_tests
-        self._notes.append(tr(DIFFERS))
+        self.notes.append(tr(DIFFERS))
         module_or_error = _import_tests(copy)
         if isinstance(module_or_error, str):
-            self._notes.append(f"{_relative_to_cwd(copy.path)}: {module_or_error}")
+            self.notes.append(f"{relative_to_cwd(copy.path)}: {module_or_error}")
             return lesson_tests
         self._changed_copies[copy.path] = module_or_error.__name__
         return _merged_tests(lesson_tests, module_or_error)
+
+    @pytest.hookimpl(wrapper=True)
+    def pytest_pycollect_makeitem(self) -> Generator[None, Any, Any]:
+        """Note each test of a lesson, before an argument or an option such as --lf can leave it out."""
+        made = yield
+        for item in made if isinstance(made, list) else [made]:
+            if isinstance(item, pytest.Item) and item.path.name == LESSON_TESTS:
+                earns_points = item.get_closest_marker("points") and not self._is_only_in_copy(item)
+                if earns_points and not why_left_out(item):
+                    self.lessons[item.path].offered[_id_in_grader(item)] = exercise_of(item)
+        return made
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Iterator[None]:
@@ -124,7 +156,7 @@ class PlainRun:
 
     def _counts_for_lesson(self, item: pytest.Item) -> bool:
         """Whether this test is worth points and is one of the lesson's originals, and not one that a student added."""
-        is_counted = item.path.name == LESSON_TESTS and item.nodeid in self._ledger.graded_tests
+        is_counted = item.path.name == LESSON_TESTS and item.nodeid in self.ledger.graded_tests
         return is_counted and not self._is_only_in_copy(item)
 
     def _is_only_in_copy(self, item: pytest.Item) -> bool:
@@ -134,7 +166,7 @@ class PlainRun:
 
     def _is_run_by_grader(self, item: pytest.Item) -> bool:
         """Whether `grade` runs this test in another process."""
-        return item.path in self._workbooks and self._counts_for_lesson(item)
+        return self._counts_for_lesson(item) and self.lessons[item.path].uses_grader
 
     # -- running -----------------------------------------------------------------------------------------------------
 
@@ -143,36 +175,35 @@ class PlainRun:
         if not self._is_run_by_grader(item):
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
-        if item.path not in self._reports:  # At the first test of a file, all its selected tests are graded at once.
-            self._reports[item.path] = self._grade_file(item.path, item.session)
+        tested = self.lessons[item.path]
+        if tested.report is None:  # At the first test of a file, all its selected tests are graded at once.
+            tested.report = self._grade_file(item.path, item.session)
         keywords: dict[str, Any] = dict.fromkeys(item.keywords, 1)
         for phase in ("setup", "call", "teardown"):
             test_report = pytest.TestReport(
                 item.nodeid, item.location, keywords, outcome="passed", longrepr=None, when=phase
             )
             if phase == "call":
-                _copy_result(test_report, item, self._reports[item.path])
+                _copy_result(test_report, item, tested.report)
+                tested.outcomes[_id_in_grader(item)] = test_report
             item.ihook.pytest_runtest_logreport(report=test_report)
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True  # This tells pytest that the test has been dealt with.
 
     def _grade_file(self, path: Path, session: pytest.Session) -> Report:
         """Grade all selected tests of this file. The report is empty if the grader could not be started."""
+        book = self.lessons[path].book
+        assert book is not None
         tests = [_id_in_grader(item) for item in session.items if item.path == path and self._is_run_by_grader(item)]
         try:
-            # `own_work` removes the points for exercises that the library's code has solved.
-            report = grade(self._workbooks[path], selected=tests).own_work()
+            is_untouched = book.lesson.outline is not None and book.lesson.outline.is_untouched(book.text)
+            report = grade(book, selected=tests, untold_runs="all" if is_untouched else "unwritten")
+            report = report.own_work()  # This removes the points for exercises that the library's code has solved.
         except BadInput as error:
             pytest.exit(str(error), ExitCode.BAD_INPUT)
         except GraderFailed as error:
             self._note_inconclusive(str(error))
             return Report(lesson="", submission="", results=())
-        # The summary explains lost points: exercises that the file lacks, that the library solved, or that are unsafe.
-        self._notes += [result.message for result in report.results if result.status == "absent"]
-        self._notes += lending(report)  # the exercises that the library's code has solved
-        self._notes += report.halved  # those whose points are halved for a safety violation
-        self._notes += report.shortcoming_notes
-        self._notes += report.warnings
         for result in report.results:
             if result.status == "unjudged":
                 self._note_inconclusive(result.message)
@@ -190,58 +221,26 @@ class PlainRun:
             # The lesson may have dropped this test because it was wrong, so its failure is reported as expected.
             report.outcome = "skipped"
             report.wasxfail = str(call.excinfo.value).partition("\n")[0]
-            self._notes.append(tr(NOT_IN_THE_LESSON))
+            self.notes.append(tr(NOT_IN_THE_LESSON))
         return report
 
     def _note_inconclusive(self, reason: str) -> None:
         """Make the whole run end with the exit code INCONCLUSIVE, and add the reason to the summary."""
-        self._notes.append(reason)
+        self.notes.append(reason)
         self._is_conclusive = False
 
     # -- the end -----------------------------------------------------------------------------------------------------
 
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """Set the exit code. Then reduce the ledger to the lesson's selected tests, whose points the summary shows."""
-        is_all_left_out = self._ledger.left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
+        """Set the exit code, and sort the selected tests that count by their lessons."""
+        is_all_left_out = self.ledger.left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
         if not self._is_conclusive or is_all_left_out:
             session.exitstatus = ExitCode.INCONCLUSIVE
         if session.shouldfail:
-            self._notes.append(tr(STOPPED))
-        selected = getattr(session, "items", ())  # The attribute may be missing if pytest stops early.
-        counted = [item.nodeid for item in selected if self._counts_for_lesson(item)]
-        self._ledger.graded_tests = {test: self._ledger.graded_tests[test] for test in counted}
-
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        """Print the points of each exercise, the total, and the notes."""
-        tests = list(self._ledger.graded_tests.values())
-        if tests:
-            terminalreporter.section("points")
-            for heading in without_repeats(test["title"] for test in tests):
-                earned, worth = self._points_of([test for test in tests if test["title"] == heading])
-                terminalreporter.write_line(f"{earned:>4g} of {worth:<4g} {heading}")
-            # The total leaves out a project's optional stages, unless nothing else was run.
-            required = [test for test in tests if not test["extra"]]
-            earned, worth = self._points_of(required or tests)
-            terminalreporter.write_line(tr("{earned:>4g} of {worth:<4g} in all", earned=earned, worth=worth))
-        for sentence in without_repeats(self._ledger.left_out + self._notes):
-            terminalreporter.write_line(runnable(sentence))
-
-    def _points_of(self, tests: list[CollectedTest]) -> tuple[float, float]:
-        """Return the points that these tests have earned, and the points that they are worth."""
-        earned = sum(self._ledger.earned.get(test["id"], 0.0) for test in tests)
-        worth = sum(test["points"] for test in tests)
-        return earned, worth
-
-    def pytest_unconfigure(self, config: pytest.Config) -> None:
-        """After pytest's own last line, print the command that shows the first failure."""
-        if not config.pluginmanager.get_plugin("terminalreporter"):
-            return
-        for report in self._reports.values():
-            for result in report.results:
-                if result.can_be_repeated:
-                    for line in report.way_to_see(result):
-                        config.get_terminal_writer().line(runnable(line))
-                    return
+            self.notes.append(tr(STOPPED))
+        for item in getattr(session, "items", ()):  # The attribute may be missing if pytest stops early.
+            if self._counts_for_lesson(item):
+                self.lessons[item.path].tests.append(self.ledger.graded_tests[item.nodeid])
 
 
 def _import_tests(tests: pytest.Module) -> ModuleType | str:
@@ -302,13 +301,6 @@ def _mark_skipped(test_report: pytest.TestReport, item: pytest.Item, reason: str
 def _id_in_grader(item: pytest.Item) -> str:
     """The test's id without its folder, as the grader's process has it: ``test_exercise.py::TestVoter::test_yes``."""
     return f"{LESSON_TESTS}::{item.nodeid.partition('::')[2]}"
-
-
-def _relative_to_cwd(path: Path) -> Path:
-    """A path as the student would type it, for messages. It stays as it is if it is outside the working folder."""
-    with suppress(ValueError):
-        return path.relative_to(Path.cwd())
-    return path
 
 
 def _is_debugged(config: pytest.Config, exercise: Path) -> bool:

@@ -1,0 +1,238 @@
+"""Ends a plain run of pytest in one screen: the points, one failure, and what to do next.
+
+pytest still gets the whole message of every failure, so its reports and an editor's test panel have them all. We only
+keep the lessons' tests out of its two lists in the terminal, unless the user has asked for those.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+
+import click
+import pytest
+
+from consensus_lab.cli.grade_report import indented, rows_of
+from consensus_lab.cli.next_failure import Lines, failure_to_show, lines_after_a_pass
+from consensus_lab.grading.grade import LESSON_TESTS
+from consensus_lab.grading.pytest_plugin.plain_run import PlainRun, TestedLesson
+from consensus_lab.grading.reports import Report, lending, without_repeats
+from consensus_lab.grading.runner.events import CollectedTest
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.line_breaks import beginning, columns
+from consensus_lab.language.sentences import tr
+from consensus_lab.language.typed_commands import program_to_type, runnable
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.written import is_untouched
+
+SCREEN_ROWS = 30
+ROWS_OF_PYTEST = 8
+"""The rows that are not ours: pytest's heading, progress and last line, the line above the points, and the prompt."""
+ASKS_FOR_FAILURES = re.compile(r"--tb|--report-chars|-[lqsvx]*r")
+"""Matches the beginning of an argument with which a user chooses how pytest shows failures."""
+ELSEWHERE = "Your answers are not in {here}, but in {there}. To grade them, run:"
+
+
+class Summary:
+    """The hooks that print the end of a `PlainRun`, and store its verdicts as `grade` does."""
+
+    def __init__(self, run: PlainRun, config: pytest.Config) -> None:
+        self._run = run
+        self._config = config
+        self._shows_everything = _wants_every_failure(config)
+        self._last_lines: list[str] = []  # They follow pytest's own last line.
+        if not self._shows_everything:
+            config.option.no_header = True  # the versions of Python and of the plugins
+
+    @property
+    def _lessons(self) -> list[TestedLesson]:
+        return [tested for tested in self._run.lessons.values() if tested.tests]
+
+    def pytest_sessionfinish(self) -> None:
+        """Store what has passed and where, so that `learn list` and `learn pack` count it."""
+        for tested in self._run.lessons.values():
+            report = tested.on_whole_exercises()
+            if tested.book is None or report is None or not report.results or _is_blank(tested.book):
+                continue
+            error = tested.book.remember_report(report)
+            if error:
+                self._run.notes.append(tr("Your progress was not saved: {not_kept}", not_kept=error))
+            if tested.book.is_template:
+                Folders.of_user().remember(tested.book)
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
+        """pytest prints its lists at the `yield`, and our part follows them."""
+        graded = [report for tested in self._lessons for report in tested.outcomes.values()]
+        with _left_out_of_lists(terminalreporter, [] if self._shows_everything else graded):
+            yield
+        if self._config.option.collectonly:
+            return
+        failed = failure_to_show(self._lessons)
+        table = self._table()
+        notes = self._rows(self._notes())
+        self._last_lines = self._lines_on_other_files()
+        if table:
+            title = tr("points")
+            extra_columns = columns(title) - len(title)  # pytest takes a Chinese character for one column.
+            terminalreporter.write_sep("=", title, fullwidth=self._width - extra_columns)
+        self._print([*table, *notes])
+        if failed is None:
+            self._last_lines[:0] = self._advice_after_a_pass(terminalreporter)
+        elif self._shows_everything:
+            self._last_lines[:0] = failed.way_to_see()
+        else:
+            # Whoever has their answers elsewhere needs no hint for the blanks.
+            if not any(self._work_instead_of(tested.book) for tested in self._lessons):
+                self._last_lines[:0] = failed.advice()
+            used_rows = ROWS_OF_PYTEST + len(table) + len(notes) + self._height(self._last_lines)
+            has_several = len(self._lessons) > 1  # Their table may fill the screen by itself.
+            room = SCREEN_ROWS // 2 if has_several else SCREEN_ROWS - used_rows
+            self._print(["", *failed.rows(self._width, room - 1, names_lesson=has_several)])
+
+    def pytest_unconfigure(self) -> None:
+        """What to do next stands directly above the prompt."""
+        if self._last_lines:
+            self._print(self._rows(self._last_lines))
+
+    # -- the points ----------------------------------------------------------------------------------------------------
+
+    def _table(self) -> list[str]:
+        """A row for each exercise of a single lesson, or else for each lesson, and one with the total."""
+        groups: dict[str, list[CollectedTest]] = {}
+        if len(self._lessons) == 1:
+            for test in self._lessons[0].tests:
+                groups.setdefault(test["title"], []).append(test)
+        else:
+            for path, tested in self._run.lessons.items():
+                if tested.tests:
+                    groups[tested.book.typed if tested.book else str(path.parent)] = _required(tested.tests)
+        if not groups:
+            return []
+        rows = []
+        for name, tests in groups.items():
+            earned, worth = self._points_of(tests)
+            row = tr("{earned:>4g} of {worth:<4g} {name}", earned=earned, worth=worth, name=name)
+            rows.append(row if columns(row) <= self._width else beginning(row, self._width - 1) + "…")
+        earned, worth = self._points_of([test for tested in self._lessons for test in _required(tested.tests)])
+        return [*rows, tr("{earned:>4g} of {worth:<4g} in all", earned=earned, worth=worth)]
+
+    def _points_of(self, tests: Sequence[CollectedTest]) -> tuple[float, float]:
+        """Return the points that these tests have earned, and the points that they are worth."""
+        earned = sum(self._run.ledger.earned.get(test["id"], 0.0) for test in tests)
+        worth = sum(test["points"] for test in tests)
+        return earned, worth
+
+    def _notes(self) -> Lines:
+        """Why points are missing or uncertain. The halving names tests, so it is told only where all are shown."""
+        notes = [*self._run.ledger.left_out, *self._run.notes]
+        for report in (tested.report for tested in self._lessons if tested.report):
+            notes += [result.message for result in report.results if result.status == "absent"]
+            notes += [*lending(report), *report.shortcoming_notes, *report.warnings]
+            if self._shows_everything:
+                notes += report.halved
+        return list(without_repeats(notes))
+
+    # -- what to do next -----------------------------------------------------------------------------------------------
+
+    def _advice_after_a_pass(self, reporter: pytest.TerminalReporter) -> Lines:
+        has_other_trouble = reporter.stats.get("failed") or reporter.stats.get("error")
+        if len(self._lessons) != 1 or has_other_trouble:
+            return []
+        tested = self._lessons[0]
+        report: Report | None = tested.on_whole_exercises()
+        if tested.book is None or report is None or not report.passed:
+            return []
+        return lines_after_a_pass(tested.book, report)
+
+    def _lines_on_other_files(self) -> Lines:
+        """Say so if the student has other answers than those that were graded."""
+        lines = []
+        blanks = []
+        found = []
+        for book in (tested.book for tested in self._lessons if tested.book):
+            work = self._work_instead_of(book)
+            if work is not None:
+                blanks.append(book)
+                found.append(work)
+            elif choice := Folders.of_user().notice_of_choice(book):
+                lines.append(choice)
+        if found:
+            here, there = (tr(", ").join(str(book.exercise.parent) for book in books) for books in (blanks, found))
+            lines += [tr(ELSEWHERE, here=here, there=there), *indented(_commands_that_grade(found))]
+        return lines
+
+    def _work_instead_of(self, book: Workbook | None) -> Workbook | None:
+        """The student's answers to a lesson, if pytest was given a blank file."""
+        if book is None or not _is_blank(book):
+            return None
+        work = Folders.of_user().find(book.lesson)
+        return None if work is None or _is_blank(work) else work
+
+    # -- printing ------------------------------------------------------------------------------------------------------
+
+    @property
+    def _width(self) -> int:
+        return self._config.get_terminal_writer().fullwidth
+
+    def _rows(self, lines: Lines) -> Lines:
+        """Wrap lines between their words. A line with a command stays whole."""
+        rows = []
+        for line in "\n".join(lines).splitlines():
+            is_pytest_command = line.lstrip().startswith(f"{program_to_type('pytest')} ")
+            rows += [line] if is_pytest_command else rows_of([line], self._width)
+        return rows
+
+    def _height(self, lines: Lines) -> int:
+        """The number of rows on the screen, which wraps a long command."""
+        widths = [columns(click.unstyle(runnable(row))) for row in self._rows(lines)]
+        return sum(len(range(0, width, self._width)) or 1 for width in widths)
+
+    def _print(self, rows: Iterable[str]) -> None:
+        writer = self._config.get_terminal_writer()
+        for row in map(runnable, rows):
+            writer.line(row if writer.hasmarkup else click.unstyle(row))
+
+
+def _wants_every_failure(config: pytest.Config) -> bool:
+    """Whether the user has asked for pytest's own lists, or nobody is at a terminal to run it again."""
+    arguments = [*config.invocation_params.args, *os.environ.get("PYTEST_ADDOPTS", "").split()]
+    if os.environ.get("CI") or any(ASKS_FOR_FAILURES.match(str(argument)) for argument in arguments):
+        return True
+    # A file of settings may ask for them, too. But the course's own pyproject.toml has -ra, and "fE" is the default.
+    has_other_list = config.getoption("reportchars", "fE") not in ("fE", "a")
+    return bool(config.getoption("verbose", 0) > 0 or config.getoption("tbstyle", "auto") != "auto" or has_other_list)
+
+
+@contextmanager
+def _left_out_of_lists(reporter: pytest.TerminalReporter, reports: Sequence[pytest.TestReport]) -> Iterator[None]:
+    """Hide these results while pytest prints its lists. They are back when it counts them for its last line."""
+    hidden = set(map(id, reports))
+    complete = {outcome: each for outcome, each in reporter.stats.items() if outcome in ("failed", "skipped")}
+    for outcome, its_reports in complete.items():
+        reporter.stats[outcome] = [report for report in its_reports if id(report) not in hidden]
+    try:
+        yield
+    finally:
+        reporter.stats.update(complete)
+
+
+def _required(tests: list[CollectedTest]) -> list[CollectedTest]:
+    """A total leaves out the optional exercises, unless nothing else was run."""
+    return [test for test in tests if not test["extra"]] or tests
+
+
+def _is_blank(book: Workbook) -> bool:
+    try:
+        return is_untouched(book)
+    except BadInput:
+        return False
+
+
+def _commands_that_grade(books: Sequence[Workbook]) -> Lines:
+    if all(book.exercise.with_name(LESSON_TESTS).is_file() for book in books):
+        return [" ".join([program_to_type("pytest"), *(book.typed for book in books)])]
+    return [f"consensus-lab grade {book.typed}" for book in books]

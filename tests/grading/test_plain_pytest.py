@@ -1,0 +1,136 @@
+"""Plain pytest ends in one screen, and stays ordinary pytest."""
+
+import os
+import re
+import shlex
+import subprocess
+import sys
+from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
+
+from consensus_lab.grading.exercise_text import with_exercise_of
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.workbook import start
+from consensus_lab.language.line_breaks import columns
+from tests.work.students import answer
+
+pytestmark = pytest.mark.long
+PAXOS = find_lesson("paxos")
+PING = find_lesson("ping")
+
+
+@pytest.fixture(autouse=True)
+def elsewhere(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def pytest_on(*words, **variables):
+    environment = {name: value for name, value in os.environ.items() if name != "CI"}
+    environment |= {"COLUMNS": "100", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONUTF8": "1", **variables}
+    command = [sys.executable, "-P", "-m", "pytest", *words]
+    ran = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
+    assert "INTERNALERROR" not in ran.stdout
+    assert ran.stderr == ""
+    return ran
+
+
+def rows_of(output):
+    return sum(len(range(0, columns(line), 100)) or 1 for line in output.splitlines())
+
+
+def in_one_line(output):
+    return " ".join(output.split())
+
+
+def with_wrong_rule():
+    book = start(PAXOS, Path(PAXOS.name))
+    text = with_exercise_of(book.text, PAXOS.read("solution.py"), "VotingAcceptor")
+    book.write(text.replace("ballot >= ", "ballot > "))
+    return book
+
+
+@pytest.mark.soak(in_ci=["03_paxos", "21_log"], covering="a lesson with a game, and a project that fails in other ways")
+@pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
+def test_a_blank_file_gets_its_first_rule_and_leaves_no_trace(lesson):
+    book = start(lesson, Path(lesson.name))
+    ran = pytest_on(lesson.name)
+    assert (ran.returncode, list(Path().rglob("*.trace"))) == (1, [])
+    assert rows_of(ran.stdout) < 30, ran.stdout
+    assert re.search(r"Next is (exercise|stage) 1: ", ran.stdout)
+    if not lesson.uses:
+        line = int(re.search(r"exercise\.py:(\d+)", ran.stdout)[1])
+        rule = re.search(r"not written yet: (?:\w+\.)?(\w+) asks: \w", in_one_line(ran.stdout))[1]
+        assert f"def {rule}(" in book.text.splitlines()[line - 1]
+
+
+@pytest.mark.parametrize(("language", "sentence"), [("en", "did not send Accepted"), ("zh", "没有")])
+def test_a_wrong_rule_comes_before_the_unwritten_ones_and_other_programs_get_every_failure(language, sentence):
+    with_wrong_rule()
+    ran = pytest_on(PAXOS.name, "--junitxml=report.xml", "-o", "addopts=-ra", CONSENSUS_LAB_LANG=language)
+    screen = ran.stdout.replace(re.search(r".*generated xml.*\n", ran.stdout)[0], "")
+    assert (ran.returncode, "30 failed, 1 passed" in screen, "FAILED" in screen) == (1, True, False)
+    assert rows_of(screen) < 30, screen
+    assert sentence in in_one_line(screen)
+    assert "if accept.ballot > self.promised" in screen
+    assert "ForeseeingAcceptor" not in screen
+    assert {trace.name.partition("-")[0] for trace in Path().rglob("*.trace")} <= {"VotingAcceptor", "3.6.trace"}
+    assert len(ElementTree.parse("report.xml").findall(".//failure")) == 30
+
+
+def test_a_long_report_on_a_project_is_cut():
+    book = start(find_lesson("commit"), Path("20_commit"))
+    solution = book.lesson.read("solution.py")
+    book.write(solution.replace("ctx.force(", "(lambda record: None)("))
+    ran = pytest_on("20_commit", "-k", "Crashes")
+    assert (ran.returncode, "shows the rest" in ran.stdout) == (1, True)
+    assert rows_of(ran.stdout) < 30, ran.stdout
+
+
+@pytest.mark.soak(in_ci=["-ra", "CI"], covering="the option that our own settings have, and the variable")
+@pytest.mark.parametrize("asked", ["-v", "--tb=auto", "-ra", "CI"])
+def test_whoever_asks_sees_every_failure(asked):
+    start(PING, Path(PING.name))
+    ran = pytest_on(PING.name, CI="true") if asked == "CI" else pytest_on(PING.name, asked)
+    failed = int(re.search(r"(\d+) failed", ran.stdout)[1])
+    assert len(re.findall(r"^FAILED ", ran.stdout, re.MULTILINE)) == failed > 1
+
+
+def test_several_lessons_get_a_line_each_and_other_trouble_is_shown_as_usual():
+    start(PING, Path(PING.name))
+    with_wrong_rule()
+    Path("test_mine.py").write_text("def test_mine():\n    assert 'my' == 'own'\n", "utf-8")
+    Path("test_broken.py").write_text("import no_such_module\n", "utf-8")
+    selected = "SendingCaller or VotingAcceptor or test_mine"
+    ran = pytest_on("--continue-on-collection-errors", "-k", selected)
+    table = re.findall(r"^ *([\d.]+) of (\d+) +(.*)", ran.stdout, re.MULTILINE)
+    assert table == [("0", "2", PING.name), ("0.5", "6", PAXOS.name), ("0.5", "8", "in all")]
+    assert re.findall(r"^(?:FAILED|ERROR) \S+", ran.stdout, re.MULTILINE) == [
+        "FAILED test_mine.py::test_mine",
+        "ERROR test_broken.py",
+    ]
+    assert "assert 'my' == 'own'" in ran.stdout
+    assert (ran.stdout.count("did not send"), "not written" in ran.stdout) == (1, False)
+
+
+def test_an_exercise_is_stored_as_passed_only_if_all_of_its_tests_ran():
+    book = with_wrong_rule()
+    answer(book, "PromisingAcceptor")
+    book.remember(passed=[])
+    passing = re.search(r"(\S+TestVotingAcceptor\S+) PASSED", pytest_on(PAXOS.name, "-v", "-k", "Voting").stdout)[1]
+    assert pytest_on(passing, f"{PAXOS.name}/test_exercise.py::TestPromisingAcceptor").returncode == 0
+    assert book.passed == {"PromisingAcceptor"}
+    assert book.verdicts["VotingAcceptor"] == "failed"
+
+
+def test_a_blank_template_leads_to_the_answers():
+    book = start(PING, Path(PING.name))
+    book.write(PING.read("solution.py"))
+    ran = pytest_on(str(PING.folder), "-p", "no:cacheprovider")
+    *_, command = ran.stdout.splitlines()
+    assert (ran.returncode, f"but in {PING.name}." in in_one_line(ran.stdout)) == (1, True)
+    assert "pytest" in command
+    graded = pytest_on(shlex.split(command)[-1])
+    assert (graded.returncode, "learn pack --all" in graded.stdout) == (0, True)
+    assert book.is_finished
