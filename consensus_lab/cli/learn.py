@@ -256,10 +256,17 @@ def copy_of_template(template: Workbook) -> Workbook:
 )
 def list_command(as_json: bool) -> None:
     """List the lessons, and show your progress in the ones that you have started."""
-    books = [workbook_of(lesson) for lesson in course() if is_readable(lesson)]
+    mistakes = {lesson: mistake_in(lesson) for lesson in course()}
+    books = [workbook_of(lesson) for lesson, mistake in mistakes.items() if not mistake]
     if as_json:
         click.echo(json.dumps([json_row(book) for book in books], indent=2, ensure_ascii=False))
-        return
+    else:
+        print_list(books)
+    if any(mistakes.values()):
+        raise BadInput("\n".join(filter(None, mistakes.values())))
+
+
+def print_list(books: list[Workbook]) -> None:
     for book in books:
         click.echo(f"{book.lesson.name:<24} {padded(progress_text(book), 18)} {book.lesson.title}")
         print_lines(*indented(place_lines(book)))
@@ -272,14 +279,13 @@ def list_command(as_json: bool) -> None:
         print_lines(*indented(progress_lines(with_units)))
 
 
-def is_readable(lesson: Lesson) -> bool:
-    """Whether a lesson's exercises can be read. If not, say why, so that a mistake costs only its own lesson."""
+def mistake_in(lesson: Lesson) -> str:
+    """Why a lesson's exercises cannot be read, which must cost only its own row. Empty if they can."""
     try:
         _ = lesson.exercises
     except BadInput as error:
-        tell(str(error))
-        return False
-    return True
+        return str(error)
+    return ""
 
 
 def place_lines(book: Workbook) -> list[str]:

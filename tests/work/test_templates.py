@@ -147,4 +147,4 @@ def test_a_teachers_lesson_with_a_syntax_error_costs_only_its_own_row():
     (file,) = Path().glob("*_mine/exercise.py")
     file.write_text(file.read_text("utf-8") + "def (\n", "utf-8")
     listed = invoke("learn", "list")
-    assert (listed.exit_code, NAME in listed.stdout, "SyntaxError" in listed.stderr) == (0, True, True)
+    assert (listed.exit_code, NAME in listed.stdout, "SyntaxError" in listed.stderr) == (2, True, True)
