@@ -35,12 +35,14 @@ class ClassOutline:
         return source if is_untouched else ""
 
     def plain_blank(self) -> str:
-        lines = [f"class {self.name}({self.base}):", f'    """{self.title}"""']
+        lines = [f"class {self.name}({self.base}):"]
+        if self.title:
+            lines.append(f'    """{self.title}"""')
         question = self.title.partition(": ")[2]
         for rule in self.rules:
             lines += ["", f"    {rule}", f"        raise NotImplementedError({question!r})"]
         if not self.rules:  # A project prescribes no methods.
-            lines += ["", f"    {NO_STARTING_CODE}"]
+            lines += [f"    {NO_STARTING_CODE}", "    pass"]
         return "\n".join(lines)
 
 
