@@ -76,11 +76,7 @@ def warm():
         yield started
 
 
-@pytest.mark.soak_only(
-    ci_runs="test_the_solution_passes_and_is_told_what_it_has_survived",
-    in_file="tests/zookeeper/teaching/exercises/test_own_zookeeper.py",
-    cases=["reference"],
-)
+@pytest.mark.soak(in_ci=["reference"], covering="the sample solution")
 @pytest.mark.timeout(1200)
 @pytest.mark.parametrize("design", [REFERENCE, INBOXES], ids=["reference", "inboxes"])
 def test_a_right_design_gets_all_points_and_is_told_what_it_has_survived(design, warm):
