@@ -39,13 +39,23 @@ sys.modules[__name__] = module_from_spec(spec)
 spec.loader.exec_module(sys.modules[__name__])
 '''
 
-ABSOLUTE_START = re.compile(rb"#!/.*/bin/python[\d.]*\n|#!/bin/sh\n'''exec' \"?/.*\n' '''\n")
-"""How pip begins a script. It uses the second form if the path of Python is long or has a space."""
+ABSOLUTE_START = re.compile(rb"#!/.*/bin/python[\d.]*\n|#!/bin/sh\n'''exec' (?:\"?/|\"\$\(dirname ).*\n' '''\n")
+"""How pip begins a script. It uses the second form if the path of Python is long or has a space.
+
+The variant with `dirname` is what release 0.10.0 has left in existing environments.
+"""
 RELATIVE_START = b"""#!/bin/sh
-'''exec' "$(dirname -- "$(readlink -f -- "$0" 2>/dev/null || echo "$0")")/python" "$0" "$@"
+''':'
+real_script=$(readlink -f -- "$0" 2>/dev/null) || real_script=$0
+case $real_script in */*) ;; *) real_script=./$real_script ;; esac
+exec "${real_script%/*}/python" "$0" "$@"
 ' '''
 """
-"""Runs a script with the Python beside it. The shell executes the second line, which Python reads as a string."""
+"""Runs a script with the Python beside it. The shell executes these lines, which Python reads as a string.
+
+`readlink` matters only if the script is reached through a link. Everything else is built into the shell, so the script
+also starts if the PATH has nothing but the environment's own folder.
+"""
 
 
 def link_package(site_packages: Path, repository: Path) -> None:
