@@ -49,6 +49,8 @@ HEADINGS = {
         "site": "Serve the course locally and open it in a browser.",
         "learn": "Work through a lesson, with hints and solutions.",
         "grade": "Grade a lesson or a file of exercises.",
+        "pytest": "Run the pytest that can import consensus_lab.",
+        "python": "Run the Python that can import consensus_lab.",
         "completion": "Print the completion script for your shell.",
     },
     "Check": {
@@ -131,8 +133,8 @@ def _load_command(name: str) -> click.Command | None:
 def _must_stay_verbatim(arguments: list[str]) -> bool:
     """Return whether click would expand these arguments on Windows, although their command takes them as data.
 
-    There, click expands variables and file patterns even between quotes. A subject's command opts out with the
-    attribute `takes_arguments_verbatim`. Our own commands take files, and rely on the expansion.
+    There, click expands variables and file patterns even between quotes. A command opts out with the attribute
+    `takes_arguments_verbatim`. Most of our own commands take files, and rely on the expansion.
     """
     if not any(EXPANDED_ON_WINDOWS.search(argument) for argument in arguments):
         return False
@@ -141,7 +143,8 @@ def _must_stay_verbatim(arguments: list[str]) -> bool:
     # Only the option --lang and its value can come before the name of a command.
     names = (word for word in arguments if not word.startswith("-") and word not in languages())
     name = next(names, "")
-    command = _load_command(name) if name in subject_commands() else None
+    may_opt_out = name in ("pytest", "python") or name in subject_commands()
+    command = _load_command(name) if may_opt_out else None
     while isinstance(command, click.Group):
         command = command.commands.get(next(names, ""))
     return bool(getattr(command, "takes_arguments_verbatim", False))
@@ -263,13 +266,21 @@ def restart_with_graders_hash_seed() -> None:
     if not repeats_a_case or os.environ.get("PYTHONHASHSEED") == "0":
         return
 
+    os.environ["PYTHONHASHSEED"] = "0"
+    replace_process(python_command("-m", "consensus_lab", *sys.argv[1:]))
+
+
+def replace_process(command: list[str]) -> NoReturn:
+    """Run another program in place of this one, with the same streams. Its exit code becomes ours."""
+    if os.name != "nt":
+        os.execv(command[0], command)
+
+    import signal
     import subprocess
 
-    os.environ["PYTHONHASHSEED"] = "0"
-    command = python_command("-m", "consensus_lab", *sys.argv[1:])
-    if os.name == "nt":  # Windows cannot replace a process, so this one waits for the new one.
-        sys.exit(subprocess.call(command))
-    os.execv(command[0], command)
+    # Windows cannot replace a process, so this one waits for the new one. Both get Ctrl-C, but only the new one acts.
+    signal.signal(signal.SIGINT, lambda *_: None)
+    sys.exit(subprocess.call(command))
 
 
 def command_start_time() -> float:

@@ -44,7 +44,9 @@ def output_of(*command: str | Path, **options) -> str:
 def test_one_function_builds_the_command_of_every_child():
     naming = [file for file in PACKAGE.rglob("*.py") if b"sys.executable" in file.read_bytes()]
     # On Windows, a finished command's first word is replaced with the real interpreter.
-    assert sorted(naming) == [PACKAGE / "installation.py", PACKAGE / "net/platforms/windows.py"]
+    # `consensus-lab python` starts no child of ours: it behaves like the plain interpreter.
+    allowed = ["cli/python.py", "installation.py", "net/platforms/windows.py"]
+    assert sorted(naming) == [PACKAGE / name for name in allowed]
 
 
 @pytest.mark.parametrize("is_offered", [False, True])

@@ -71,6 +71,20 @@ def test_our_command_on_the_path_will_do_but_another_pytest_will_not(tmp_path):
     assert program_to_type("pytest") == ".venv/bin/pytest"
 
 
+@pytest.mark.parametrize("has_another_pytest", [False, True])
+def test_after_uv_our_command_starts_pytest(tmp_path, has_another_pytest):
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin" / "consensus-lab").symlink_to(Path(NEARBY).absolute())
+    if has_another_pytest:
+        (tmp_path / "bin" / "pytest").touch(0o755)
+    assert program_to_type("pytest") == "consensus-lab pytest"
+
+
+def test_in_an_activated_environment_pytest_needs_no_prefix(monkeypatch):
+    monkeypatch.setenv("PATH", sysconfig.get_path("scripts"))
+    assert program_to_type("pytest") == "pytest"
+
+
 def test_the_texts_of_the_screen_have_the_path_before_they_are_wrapped():
     assert Sheet().say("Run consensus-lab play", 30).plain() == f" Run {NEARBY}\n play"
     assert prose("Run `consensus-lab play`.\n\n```\nconsensus-lab site\n```", 80).plain().count(NEARBY) == 2
