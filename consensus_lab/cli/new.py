@@ -55,6 +55,8 @@ def protocol(name: str) -> None:
         f"{module}.py": "protocol/protocol.py.txt",
         "story.txt": "protocol/story.txt",
         f"test_{module}.py": "protocol/test_protocol.py.txt",
+        "conftest.py": "protocol/conftest.py.txt",
+        "pytest.ini": "protocol/pytest.ini.txt",
     }
     replacements = {"my_protocol": module, "my-protocol": title}
     create(folder, {file: filled(template, replacements) for file, template in templates.items()})
