@@ -71,22 +71,29 @@ def type_command(student: Learner, command: str) -> None:
     student.terminal.keys("Enter")
 
 
-def run(student: Learner, command: str, exit_code: int = 0) -> None:
+def run(student: Learner, command: str, exit_code: int = 0) -> str:
+    """Return what is on the screen when the command has ended."""
     type_command(student, f"{command}; echo exit=$?")
     glass = student.terminal.wait(lambda glass: re.search(r"exit=\d", glass))
     assert f"exit={exit_code}\n" in glass, glass
+    return glass
 
 
-def repair_one_rule(student: Learner, unit_name: str, exercise: str) -> None:
-    """Take the step of this exercise, in which the starting rule fails first, and skip to the unit's ending."""
+def pass_one_step(student: Learner, unit_name: str, exercise: str, *, is_thorough: bool) -> None:
+    """Take the step of this exercise. A thorough student sees the starting rule fail first."""
     steps = unit_named(unit_name).main
     index = [step.exercise for _, step in steps].index(exercise)
     type_command(student, f"consensus-lab learn steps {unit_name}")
     student.sees(f"step 1 of {len(steps)}")
     student.press("Escape", "n to the end")
     student.terminal.keys(str(index + 1), "Enter")
-    take_the_step(student, *steps[index], is_thorough=True)
+    take_the_step(student, *steps[index], is_thorough=is_thorough)
     student.sees(f"step {index + 2} of {len(steps)}")
+
+
+def repair_one_rule(student: Learner, unit_name: str, exercise: str) -> None:
+    """Take the step of this exercise, and skip to the unit's ending."""
+    pass_one_step(student, unit_name, exercise, is_thorough=True)
     student.press("Escape", "n to the end")
     diagram = unit_named(unit_name).diagram
     if diagram:
@@ -141,6 +148,7 @@ def test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in(stu
         assert result in visit
     go_on_and_leave(student, "tree-server")
 
+    assert re.search(r"\b([1-9]\d*) of \1 +in all", run(student, "pytest 06_zab -k Committing"))
     run(student, "consensus-lab learn pack zab 张伟")
     run(student, "consensus-lab grade 张伟-06_zab.zip CommittingLeader --json grade.json")
     grade = json.loads((home / "grade.json").read_bytes())

@@ -1,4 +1,4 @@
-"""A student runs `make lab` in a download, and later moves the folder into iCloud. Nothing is ever activated."""
+"""A student runs `make lab` in a download, and later moves the folder into iCloud. Each shell has a bare PATH."""
 
 import os
 import re
@@ -6,14 +6,17 @@ import shlex
 import shutil
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.grading.lessons import course
-from tests.compatibility.test_students_way import PROMPT, run, type_command
+from tests.compatibility.test_students_way import PROMPT, pass_one_step, run, type_command
 from tests.conftest import REPO, needs
+from tests.packaging.readme_commands import Readme, grade_after_uv, grade_and_hand_in, open_the_screens
+from tests.packaging.test_foreign_pytest import foreign_pytest
 from tests.packaging.test_make import make
 from tests.tui.steps.terminal_learner import Learner
 
@@ -52,15 +55,40 @@ def test_make_repairs_the_activation_without_a_network(moved: Path):
     assert done.stdout.endswith(f"\n{moved}/.venv/bin/consensus-lab\n"), done.stderr
 
 
-def test_a_command_on_the_screen_can_be_typed(moved: Path, tmp_path: Path):
-    variables = variables_at(moved) | {"PS1": f"{PROMPT} ", "TERM": "xterm-256color"}
+@pytest.fixture
+def student(moved: Path, tmp_path: Path) -> Iterator[Learner]:
+    """A new terminal window in the folder."""
+    variables = variables_at(moved) | {"PS1": f"{PROMPT} ", "TERM": "xterm-256color", "TEXTUAL_ANIMATIONS": "none"}
+    variables |= {"CONSENSUS_LAB_MIRROR": "off", "BROWSER": "true", "VIRTUAL_ENV_DISABLE_PROMPT": "1"}
     assignments = [f"{name}={value}" for name, value in variables.items()]
     bash = shlex.join(["env", "-i", *assignments, "bash", "--norc", "+o", "history", "-i"])
-    with closing(Learner(tmp_path, bash)) as student:
-        run(student, f"cd ~/{shlex.quote(moved.name)}")
-        type_command(student, ".venv/bin/consensus-lab learn start ping")
-        suggestion = re.compile(r"Ask +(.* learn hint 00_ping)")
-        run(student, suggestion.search(student.terminal.wait(suggestion.search))[1])
+    with closing(Learner(tmp_path, bash)) as learner:
+        run(learner, f"cd ~/{shlex.quote(moved.name)}")
+        yield learner
+
+
+def test_a_command_on_the_screen_can_be_typed(student: Learner):
+    type_command(student, ".venv/bin/consensus-lab learn start ping")
+    suggestion = re.compile(r"Ask +(.* learn hint 00_ping)")
+    run(student, suggestion.search(student.terminal.wait(suggestion.search))[1])
+
+
+def test_the_commands_of_the_readme_work_after_a_passed_step(student: Learner, moved: Path, tmp_path: Path):
+    readme = Readme()
+    run(student, readme.command("make lab") + " ARGS=--help")  # After a move, this repairs the activation.
+    run(student, readme.command(r"\. "))
+    pass_one_step(student, "paxos", "ListeningProposer", is_thorough=False)
+    student.terminal.keys("q")
+    grade_and_hand_in(student, readme, moved)
+    open_the_screens(student, readme)
+
+    # `uv tool install` links our command into a folder on the PATH, which may already have another pytest.
+    commands = foreign_pytest(tmp_path / "foreign").parent
+    (commands / "consensus-lab").symlink_to(moved / ".venv/bin/consensus-lab")
+    run(student, f"deactivate && PATH={shlex.quote(str(commands))}:$PATH")
+    grade_after_uv(student, readme, moved)
+    # These would install something. A new command in the README must be added to this test.
+    assert readme.not_run() == {"make serve", "make test", "uv tool install .", "uv tool update-shell"}
 
 
 def test_pytest_finds_the_tests_of_every_lesson(moved: Path):
