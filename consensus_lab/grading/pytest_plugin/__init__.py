@@ -12,9 +12,11 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 
 from __future__ import annotations
 
+from consensus_lab.grading.pytest_plugin.libraries import require_libraries
 from consensus_lab.grading.pytest_plugin.shadowing import prevent_shadowing
 
 prevent_shadowing()  # The imports below need modules such as `queue`.
+require_libraries()
 
 import gc
 from collections.abc import Iterator

@@ -42,7 +42,7 @@ DIFFERS = (
     "tests, as with 'consensus-lab grade'. To run a test that you have changed, rename it."
 )
 NOT_IN_THE_LESSON = (
-    "Some tests with points failed, but they are not the lesson's own and do not count. 'pytest -rx' shows why."
+    "Some tests with points failed, but they are not the lesson's own and do not count. Add -rx to see why."
 )
 IN_THIS_PROCESS = "These tests ran in pytest's own process, so 'consensus-lab grade' may give a different score."
 STOPPED = "pytest stopped at a failure, so the points for later tests are missing here."
