@@ -6,6 +6,7 @@ import json
 import os
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -43,7 +44,7 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks, workbook_of
-from consensus_lab.work.progress import Count
+from consensus_lab.work.progress import Count, half_written_notes
 from consensus_lab.work.reader import is_archive, opened
 from consensus_lab.work.unit_progress import progress_lines, units_of
 from consensus_lab.work.unpacking import Unpacked, unpack
@@ -270,6 +271,9 @@ def print_list(books: list[Workbook]) -> None:
     for book in books:
         click.echo(f"{book.lesson.name:<24} {padded(progress_text(book), 18)} {book.lesson.title}")
         print_lines(*indented(place_lines(book)))
+        if book.started:
+            with suppress(BadInput):  # Whoever opens the file says why it cannot be read.
+                print_lines(*indented(half_written_notes(book.lesson.name, book.text)))
         print_lines(*indented(offer_absent_exercises(book)))
     with_units = {book.lesson.name: book for book in books if book.started and book.passed and units_of(book.lesson)}
     if with_units:

@@ -17,6 +17,7 @@ from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
@@ -41,6 +42,7 @@ CANNOT_BE_PACKED = (
     "Your answers import {path}, but a pack can hold neither a package nor a link. Move that code into a Python file "
     "beside exercise.py."
 )
+HAND_IN_INSTEAD = 'To hand in that file instead: consensus-lab learn pack {folder} "Your Name"'
 NEWER_WORK = "The steps have saved newer work on this lesson in {folder}. To hand that in, name that folder instead."
 
 
@@ -143,6 +145,7 @@ def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
     for file, names in folders.answers_elsewhere(book).items():
         if newer_copy is None or not file.samefile(newer_copy):
             yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
+            yield tr(HAND_IN_INSTEAD, folder=shell_word(file.parent))
     # A project may build on the student's answers to earlier lessons, which belong in the pack.
     for missing in sorted(set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()):
         yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)

@@ -33,7 +33,8 @@ from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.work.written import has_work, steps_or_none
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.written import answers_only_in, has_work, steps_or_none
 
 Lines = list[str]
 SEE_MORE = "To see more, add -v, or run: consensus-lab grade {typed}"
@@ -68,6 +69,8 @@ class Failed:
         """Describe the failure in `height` rows. Its heading and its first sentence are always whole."""
         result = self.result
         heading = [f"{result.number} {result.name}"] if result.written else self._next_rule()
+        if result.status == "error":  # The code did not load, so the test's name would say nothing about it.
+            heading = []
         if names_lesson and result.written:
             heading.insert(0, str(self.book.exercise))
         rows = rows_of([*heading, INDENT + click.style(result.shown.headline, bold=True)], width)
@@ -159,4 +162,7 @@ def lines_after_a_pass(book: Workbook, report: Report) -> Lines:
     if not book.is_finished or book.stale:
         return [line.strip() for line in advice(book, report)]
     hand_in = tr('To hand in: consensus-lab learn pack --all "Your Name"')
+    packed = Folders.of_user().find(book.lesson)
+    if packed is not None and answers_only_in(book, packed):  # With --all, the pack would get another file.
+        hand_in = tr('To hand in this file: consensus-lab learn pack {typed} "Your Name"', typed=book.typed)
     return [*survived_lines(book, report), *end_of_lesson(book, report), hand_in]

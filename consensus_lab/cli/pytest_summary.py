@@ -131,6 +131,9 @@ class Summary:
         notes = [*self._run.ledger.left_out, *self._run.notes]
         for report in (tested.report for tested in self._lessons if tested.report):
             notes += [result.message for result in report.results if result.status == "absent"]
+            for result in report.results:
+                if result.status == "pass" and result.message and result.earned < result.points:
+                    notes.append(f"{result.number} {result.name}: {result.message}")
             notes += [*lending(report), *report.shortcoming_notes, *report.warnings]
             if self._shows_everything:
                 notes += report.halved

@@ -19,6 +19,7 @@ from consensus_lab.work.answers import Answers, Work
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.packs import ANSWERS
 from consensus_lab.work.reader import opened
+from consensus_lab.work.written import is_untouched
 
 Tell = Callable[[str], None]
 """Gets a sentence on which file was taken, wherever that could be a surprise."""
@@ -63,8 +64,7 @@ def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) 
     in_lesson_folder = Path(name, ANSWERS)
     if os.path.isfile(in_lesson_folder) and recognized(in_lesson_folder):
         book = Workbook(lesson_of(in_lesson_folder), in_lesson_folder)
-        # The usual folder has the name of its lesson, so that name must find the work even if the folder is untouched.
-        return [workbook_of(book.lesson, tell) if name == book.lesson.name and not to_change else book]
+        return [_in_usual_folder(book, tell) if name == book.lesson.name and not to_change else book]
     with opened(Path(name)) as work:
         chosen = chosen_answers(work, work.main_lessons, tell)
         written = [answers for answers in chosen if not (answers.archive and answers.is_untouched)]
@@ -73,6 +73,14 @@ def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) 
                 raise BadInput(tr(NEVER_WRITTEN, path=archive, typed=shell_word(archive)))
             tell(tr(ONLY_A_COPY, path=archive, folder=PRIVATE))
         return [_lasting(answers, name, tell) for answers in written or chosen]
+
+
+def _in_usual_folder(book: Workbook, tell: Tell) -> Workbook:
+    """The usual folder has the name of its lesson, so that name must find the work even if the folder is untouched."""
+    folders = Folders.of_user()
+    if not book.lesson.own and not is_untouched(book):
+        folders.choose(book)
+    return workbook_of(book.lesson, tell, folders)
 
 
 def _archive_of(answers: Answers) -> Path:
@@ -90,11 +98,11 @@ def lesson_named(name: str) -> Lesson:
         raise
 
 
-def workbook_of(lesson: Lesson, tell: Tell = _silent) -> Workbook:
+def workbook_of(lesson: Lesson, tell: Tell = _silent, folders: Folders | None = None) -> Workbook:
     """The student's copy of a lesson, wherever it is, or else the lesson as it is shipped."""
     if lesson.own:  # Its author means the lesson itself, and a student has no other copy.
         return local_copy(lesson) or Workbook(lesson, lesson.folder / ANSWERS)
-    folders = Folders.of_user()
+    folders = folders or Folders.of_user()
     book = folders.find(lesson)
     if book is None:
         return Workbook(lesson, lesson.folder / ANSWERS)

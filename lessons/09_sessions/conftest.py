@@ -5,6 +5,7 @@ trace of what fails. If pytest belongs to another Python, this file says what to
 import os
 import shlex
 import shutil
+from glob import glob
 
 import pytest
 
@@ -24,7 +25,7 @@ except Exception as error:  # An old Python or pytest raises more than ImportErr
 
 def installed_command() -> str:
     """Look for consensus-lab on the PATH, and then where make, pip and uv put it."""
-    folders = [".venv/bin", "../.venv/bin", "../../.venv/bin"]
+    folders = glob(".venv*/bin") + glob("../.venv*/bin") + glob("../../.venv*/bin")
     folders += ["~/consensus-env/bin", "~/consensus-env/Scripts", "~/.local/bin"]
     if not shutil.which("consensus-lab"):
         for folder in folders:

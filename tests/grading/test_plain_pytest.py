@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -134,3 +135,16 @@ def test_a_blank_template_leads_to_the_answers():
     graded = pytest_on(shlex.split(command)[-1])
     assert (graded.returncode, "learn pack --all" in graded.stdout) == (0, True)
     assert book.is_finished
+
+
+def test_a_pass_explains_its_missing_points_and_names_the_file_that_a_pack_would_leave_out():
+    shutil.copytree(PAXOS.folder, Path("lessons", PAXOS.name))
+    shutil.copy(PAXOS.folder.with_name("path.toml"), "lessons")
+    solution = PAXOS.read("solution.py")
+    needed = "deliver p1 -> a2 Prepare\n"
+    with_needless_step = solution.replace(needed, f"{needed}deliver p1 -> a3 Prepare\n")
+    Path("lessons", PAXOS.name, "exercise.py").write_text(with_needless_step, "utf-8")
+    start(PAXOS, Path(PAXOS.name)).write(solution)
+    ran = pytest_on(f"lessons/{PAXOS.name}")
+    assert (ran.returncode, "would be enough" in in_one_line(ran.stdout)) == (0, True), ran.stdout
+    assert re.search(rf"To hand in this file: .* learn pack \W?lessons.{PAXOS.name}", ran.stdout)

@@ -11,6 +11,7 @@ from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.steps.files import steps_of
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.work.folders import Folders
@@ -62,7 +63,7 @@ def test_answers_in_a_template_are_graded_listed_and_packed_even_beside_a_syntax
     TEMPLATE.write_text(TEMPLATE.read_text("utf-8") + "    def more(self:\n", "utf-8")
     before = contents(Path("lessons"))
     assert "6 of 33 points" in output_of("grade", "paxos")
-    assert f"{NAME} 1/7 passed Paxos in {TEMPLATE.parent}" in output_of("learn", "list")
+    assert f"{NAME} 1/7 passed Paxos in {TEMPLATE.parent} In {NAME}, more is half-written" in output_of("learn", "list")
     assert invoke("learn", "pack", "--all", "Ada").exit_code == 0
     assert "6 of 33 points" in output_of("grade", "Ada-consensus-lab.zip")
     assert {file: data for file, data in contents(Path("lessons")).items() if file.suffix != ".pyc"} == before
@@ -120,8 +121,12 @@ def test_of_two_files_with_different_answers_both_are_named(in_template, saved_a
     choice = f"Using {used}, and not {left_out}."
     assert choice in output_of("learn", "list")
     assert choice in output_of("learn", "hint", "paxos")
-    assert f"{left_out} has answers that are not in the pack" in output_of("learn", "pack", "--all", "Ada")
+    packed = output_of("learn", "pack", "--all", "Ada")
+    assert f"{left_out} has answers that are not in the pack" in packed
     assert packed_text() == used.read_text("utf-8")
+    assert f"instead: consensus-lab learn pack {shell_word(left_out.parent)} " in packed
+    invoke("learn", "pack", str(left_out.parent), "Ada")
+    assert open_workbook(f"Ada-{NAME}.zip").text == left_out.read_text("utf-8")
 
 
 def test_later_answers_in_the_template_join_those_of_the_copy():
