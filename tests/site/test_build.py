@@ -58,8 +58,7 @@ def test_every_command_on_a_page_is_one_that_the_command_line_has(tmp_path, monk
 def understand(command: click.Command, arguments: list[str]) -> None:
     """Parse as the command line does, without doing anything. Raises click's error for what it does not know."""
     while isinstance(command, click.Group) and (arguments or not command.invoke_without_command):
-        name, *arguments = arguments
-        command = command.get_command(click.Context(command), name)
+        name, command, arguments = command.resolve_command(click.Context(command), arguments)
         assert command is not None, f"there is no command {name}"
     command.make_context("consensus-lab", arguments)
 
