@@ -95,6 +95,7 @@ class Student:
 
     def upload(self, path: Path) -> str:
         """Give a file or a folder to the open dialog. Returns its complaint, if it has one."""
-        self.all("dialog input")[path.is_dir()].send_keys(str(path))
+        inputs = self.until(lambda: self.all("dialog input"))  # The home page loads the dialog's script on a click.
+        inputs[path.is_dir()].send_keys(str(path))
         self.until(lambda: not self.all("dialog") or self.all("dialog .work-bad"))
         return "".join(each.text for each in self.all("dialog .work-bad"))
