@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 import click
 
+from consensus_lab.cli import is_terminal
 from consensus_lab.cli.grade_report import (
     INDENT,
     PictureParts,
@@ -73,10 +74,12 @@ class Failed:
             heading = []
         if names_lesson and result.written:
             heading.insert(0, str(self.book.exercise))
-        rows = rows_of([*heading, INDENT + click.style(result.shown.headline, bold=True)], width)
+        rows = [*heading, INDENT + click.style(result.shown.headline, bold=True)]
+        room = height - len(rows_of(rows, width))
+        if is_terminal(sys.stdout):  # As with `grade`, a pipe gets the sentence in one line, where a search finds it.
+            rows = rows_of(rows, width)
         if not result.written:
             return rows
-        room = height - len(rows)
         picture = result.picture if _can_draw() else None
         details = details_beside(result.shown.beside_board(), picture)
         detail_rows = rows_of(list(indented(details)), width)

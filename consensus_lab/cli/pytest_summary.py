@@ -8,12 +8,14 @@ from __future__ import annotations
 
 import os
 import re
+import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 
 import click
 import pytest
 
+from consensus_lab.cli import is_terminal
 from consensus_lab.cli.grade_report import indented, rows_of
 from consensus_lab.cli.next_failure import Lines, failure_to_show, lines_after_a_pass
 from consensus_lab.grading.grade import LESSON_TESTS
@@ -73,13 +75,13 @@ class Summary:
             return
         failed = failure_to_show(self._lessons)
         table = self._table()
-        notes = self._rows(self._notes())
+        notes = self._notes()
         self._last_lines = self._lines_on_other_files()
         if table:
             title = tr("points")
             extra_columns = columns(title) - len(title)  # pytest takes a Chinese character for one column.
             terminalreporter.write_sep("=", title, fullwidth=self._width - extra_columns)
-        self._print([*table, *notes])
+        self._print([*table, *self._rows(notes)])
         if failed is None:
             self._last_lines[:0] = self._advice_after_a_pass(terminalreporter)
         elif self._shows_everything:
@@ -88,7 +90,7 @@ class Summary:
             # Whoever has their answers elsewhere needs no hint for the blanks.
             if not any(self._work_instead_of(tested.book) for tested in self._lessons):
                 self._last_lines[:0] = failed.advice()
-            used_rows = ROWS_OF_PYTEST + len(table) + len(notes) + self._height(self._last_lines)
+            used_rows = ROWS_OF_PYTEST + len(table) + self._height([*notes, *self._last_lines])
             has_several = len(self._lessons) > 1  # Their table may fill the screen by itself.
             room = SCREEN_ROWS // 2 if has_several else SCREEN_ROWS - used_rows
             self._print(["", *failed.rows(self._width, room - 1, names_lesson=has_several)])
@@ -182,7 +184,9 @@ class Summary:
         return self._config.get_terminal_writer().fullwidth
 
     def _rows(self, lines: Lines) -> Lines:
-        """Wrap lines between their words. A line with a command stays whole."""
+        """Wrap lines between their words. A line with a command stays whole, and so does any line for a pipe."""
+        if not is_terminal(sys.stdout):
+            return "\n".join(lines).splitlines()
         rows = []
         for line in "\n".join(lines).splitlines():
             is_pytest_command = line.lstrip().startswith(f"{program_to_type('pytest')} ")
