@@ -22,7 +22,7 @@ from consensus_lab.grading.grade import LESSON_TESTS
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun, TestedLesson
 from consensus_lab.grading.reports import Report, lending, without_repeats
 from consensus_lab.grading.runner.events import CollectedTest
-from consensus_lab.grading.workbook import Workbook
+from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import beginning, columns
 from consensus_lab.language.sentences import tr
@@ -73,7 +73,8 @@ class Summary:
             yield
         if self._config.option.collectonly:
             return
-        failed = failure_to_show(self._lessons)
+        # A blank file has no next rule to write if the student's answers are elsewhere.
+        failed = failure_to_show(tested for tested in self._lessons if not self._work_instead_of(tested.book))
         table = self._table()
         notes = self._notes()
         self._last_lines = self._lines_on_other_files()
@@ -87,9 +88,7 @@ class Summary:
         elif self._shows_everything:
             self._last_lines[:0] = failed.way_to_see()
         else:
-            # Whoever has their answers elsewhere needs no hint for the blanks.
-            if not any(self._work_instead_of(tested.book) for tested in self._lessons):
-                self._last_lines[:0] = failed.advice()
+            self._last_lines[:0] = failed.advice()
             used_rows = ROWS_OF_PYTEST + len(table) + self._height([*notes, *self._last_lines])
             has_several = len(self._lessons) > 1  # Their table may fill the screen by itself.
             room = SCREEN_ROWS // 2 if has_several else SCREEN_ROWS - used_rows
@@ -111,7 +110,7 @@ class Summary:
         else:
             for path, tested in self._run.lessons.items():
                 if tested.tests:
-                    groups[tested.book.typed if tested.book else str(path.parent)] = _required(tested.tests)
+                    groups[str(relative_to_cwd(path.parent))] = _required(tested.tests)
         if not groups:
             return []
         rows = []

@@ -64,7 +64,12 @@ def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) 
     in_lesson_folder = Path(name, ANSWERS)
     if os.path.isfile(in_lesson_folder) and recognized(in_lesson_folder):
         book = Workbook(lesson_of(in_lesson_folder), in_lesson_folder)
-        return [_in_usual_folder(book, tell) if name == book.lesson.name and not to_change else book]
+        if name == book.lesson.name and not to_change:
+            return [_in_usual_folder(book, tell)]
+        choice = Folders.of_user().notice_of_choice(book) if book.is_template else ""
+        if choice:
+            tell(choice)
+        return [book]
     with opened(Path(name)) as work:
         chosen = chosen_answers(work, work.main_lessons, tell)
         written = [answers for answers in chosen if not (answers.archive and answers.is_untouched)]

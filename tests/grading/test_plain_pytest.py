@@ -132,6 +132,7 @@ def test_a_blank_template_leads_to_the_answers():
     *_, command = ran.stdout.splitlines()
     assert (ran.returncode, f"but in {PING.name}." in in_one_line(ran.stdout)) == (1, True)
     assert "pytest" in command
+    assert "not written" not in ran.stdout, "the student has written it elsewhere"
     graded = pytest_on(shlex.split(command)[-1])
     assert (graded.returncode, "learn pack --all" in graded.stdout) == (0, True)
     assert book.is_finished
@@ -148,3 +149,9 @@ def test_a_pass_explains_its_missing_points_and_names_the_file_that_a_pack_would
     ran = pytest_on(f"lessons/{PAXOS.name}")
     assert (ran.returncode, "would be enough" in in_one_line(ran.stdout)) == (0, True), ran.stdout
     assert re.search(rf"To hand in this file: .* learn pack \W?lessons.{PAXOS.name}", ran.stdout)
+
+
+def test_a_template_and_its_copy_get_a_row_each():
+    start(PING, Path(PING.name)).write(PING.read("solution.py"))
+    ran = pytest_on(str(PING.folder), PING.name, "-k", "SendingCaller", "-p", "no:cacheprovider")
+    assert re.findall(r"^ *(\d+) of (\d+) ", ran.stdout, re.MULTILINE) == [("0", "2"), ("2", "2"), ("2", "4")]

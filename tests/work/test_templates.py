@@ -10,6 +10,7 @@ import pytest
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.steps.files import steps_of
@@ -153,3 +154,26 @@ def test_a_teachers_lesson_with_a_syntax_error_costs_only_its_own_row():
     file.write_text(file.read_text("utf-8") + "def (\n", "utf-8")
     listed = invoke("learn", "list")
     assert (listed.exit_code, NAME in listed.stdout, "SyntaxError" in listed.stderr) == (2, True, True)
+
+
+@pytest.mark.parametrize(("of_project", "of_log"), [(".", "lessons"), ("lessons", ".")])
+def test_a_project_finds_the_earlier_answer_on_the_other_side_of_lessons(of_project, of_log):
+    store, log = find_lesson("store"), find_lesson("log")
+    start(store, Path(store.name))
+    start(log, Path(log.name))
+    written = Path(of_log, log.name, "exercise.py")
+    written.write_text(log.read("solution.py"), "utf-8")
+    assert used_file(Path(of_project, store.name, "exercise.py"), log.name).samefile(written)
+
+
+def test_a_named_template_says_that_other_answers_were_not_used():
+    answer(start(find_lesson(NAME), COPY.parent), "PromisingAcceptor")
+    assert f"Using {TEMPLATE}, and not {COPY}." in output_of("learn", "hint", str(TEMPLATE.parent))
+
+
+@pytest.mark.long
+def test_a_class_that_is_missing_from_a_template_gets_no_command_that_would_be_refused():
+    TEMPLATE.write_text(TEMPLATE.read_text("utf-8").replace("class VotingAcceptor", "class Voting"), "utf-8")
+    graded = output_of("grade", str(TEMPLATE.parent), "3")
+    assert "has no class VotingAcceptor" in graded
+    assert "learn reset" not in graded

@@ -9,9 +9,11 @@ from __future__ import annotations
 from contextlib import suppress
 from pathlib import Path
 
-from consensus_lab.grading.lessons import Lesson, is_secret, recognized
+from consensus_lab.grading.lessons import PATH, Lesson, is_secret, recognized
+from consensus_lab.grading.outlines import outlines_in
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import read_text
 
 
 def handed_in_as(lesson: str) -> str:
@@ -27,7 +29,7 @@ def used_file(exercise: Path, lesson: str) -> Path | None:
     folder = exercise.absolute().parent
     packed_file = folder / handed_in_as(lesson)
     in_subfolder = folder / lesson / "exercise.py"
-    in_sibling_folder = folder.parent / lesson / "exercise.py"
+    in_sibling_folder = _neighbor(folder.parent, lesson)
     usual_places = (packed_file, in_subfolder, in_sibling_folder)
 
     other_files = []
@@ -42,6 +44,28 @@ def used_file(exercise: Path, lesson: str) -> Path | None:
             if file in usual_places or recognized(file) == lesson:
                 return file
     return None
+
+
+def _neighbor(parent: Path, lesson: str) -> Path:
+    """The file of a lesson whose folder stands beside a project's, in `parent`.
+
+    In the course's repository, a student may answer one of the two in lessons/, and the other in a copy at the top.
+    """
+    beside = parent / lesson / "exercise.py"
+    if (parent / PATH).is_file():
+        templates = parent
+        other = parent.parent / lesson / "exercise.py"
+    elif (parent / "lessons" / PATH).is_file():
+        templates = parent / "lessons"
+        other = templates / lesson / "exercise.py"
+    else:
+        return beside
+    outline = outlines_in(templates).get(lesson)
+    for file in (beside, other):
+        with suppress(BadInput):  # The file is missing or unreadable.
+            if outline is not None and not outline.is_untouched(read_text(file)):
+                return file
+    return beside
 
 
 def used_files(project: Lesson, exercise: Path) -> dict[str, Path]:

@@ -15,9 +15,11 @@ from consensus_lab.grading.admission import Remedies, remedies_for
 from consensus_lab.grading.credit.signed_log import Orders
 from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.findings import NotWritten
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises.common_errors import missing_rule
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser, time_limit
@@ -107,6 +109,8 @@ class Submission:
         is_single_exercise = bool(self.orders.rules.get(name))
         if not is_single_exercise:
             return ""  # `learn reset` cannot restore any other class alone, such as one of a project.
+        if Workbook(Lesson(Path(self.orders.lesson)), self.path).is_template:
+            return ""  # No command changes a file in lessons/.
         number = list(self.orders.rules).index(name) + 1
         command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {number}"
         # The command has a line of its own, so that a narrow terminal does not break it.
