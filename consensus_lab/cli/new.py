@@ -99,7 +99,7 @@ def project(name: str) -> None:
     The exit code is 0 on success, and 2 if the name cannot be used or the folder already exists.
     """
     _, module = names_of(name, "project")
-    folder, _ = create_numbered(name, "project", extra_templates={})
+    folder, _ = create_numbered(name, "project", extra_templates={"conftest.py": "lesson/conftest.py.txt"})
     click.echo(f"{folder} is a project about a ticket dispenser. For a service of your own, edit in this order:\n")
     # One of the files is listed as "{}.py", because it is named after the project.
     purposes = {file.format(module): purpose for file, purpose in PROJECT_FILES.items()}

@@ -35,15 +35,14 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.written import answers_only_in, has_work, steps_or_none
+from consensus_lab.work.written import answers_only_in, is_blank
 
-Lines = list[str]
 SEE_MORE = "To see more, add -v, or run: consensus-lab grade {typed}"
 
 
 @dataclass(frozen=True)
-class Failed:
-    """A test that pytest has reported as failed."""
+class ShownFailure:
+    """A failed test, with the lines that describe it and say what to do about it."""
 
     book: Workbook
     report: Report
@@ -55,10 +54,10 @@ class Failed:
         number = number_of(self.book, self.result.exercise)
         return f"{self.book.typed} {number}" if number else self.book.typed
 
-    def way_to_see(self) -> Lines:
+    def way_to_see(self) -> list[str]:
         return [line.strip() for line in way_to_see(self.report, self.result)] if self.result.written else []
 
-    def advice(self) -> Lines:
+    def advice(self) -> list[str]:
         lines = []
         number = number_of(self.book, self.result.exercise)
         if number and self.result.status == "fail":
@@ -66,14 +65,15 @@ class Failed:
             lines.append(tr(hint, typed=self.book.typed, number=number))
         return [*lines, tr(SEE_MORE, typed=self._typed), *self.way_to_see()]
 
-    def rows(self, width: int, height: int, *, names_lesson: bool) -> Lines:
+    def rows(self, width: int, height: int, *, names_lesson: bool) -> list[str]:
         """Describe the failure in `height` rows. Its heading and its first sentence are always whole."""
         result = self.result
-        heading = [f"{result.number} {result.name}"] if result.written else self._next_rule()
-        if result.status == "error":  # The code did not load, so the test's name would say nothing about it.
-            heading = []
-        if names_lesson and result.written:
-            heading.insert(0, str(self.book.exercise))
+        if not result.written:
+            heading = self._next_rule()
+        else:
+            heading = [str(self.book.exercise)] if names_lesson else []
+            if result.status != "error":  # If the code did not load, the test's name would say nothing about it.
+                heading.append(f"{result.number} {result.name}")
         rows = [*heading, INDENT + click.style(result.shown.headline, bold=True)]
         room = height - len(rows_of(rows, width))
         if is_terminal(sys.stdout):  # As with `grade`, a pipe gets the sentence in one line, where a search finds it.
@@ -83,27 +83,29 @@ class Failed:
         picture = result.picture if _can_draw() else None
         details = details_beside(result.shown.beside_board(), picture)
         detail_rows = rows_of(list(indented(details)), width)
-        if picture is None or len(detail_rows) >= room:
-            return rows + (detail_rows if len(detail_rows) <= room else shortened_details(details, width, max(room, 1)))
+        if len(detail_rows) > room:
+            return rows + shortened_details(details, width, max(room, 1))
+        if picture is None or len(detail_rows) == room:
+            return rows + detail_rows
         return rows + detail_rows + _picture_rows(picture, width, room - len(detail_rows))
 
-    def _next_rule(self) -> Lines:
+    def _next_rule(self) -> list[str]:
         """Name the exercise to work on, and the place of the rule that its test has missed."""
         number = number_of(self.book, self.result.exercise)
         lines = [announce_next(self.book, self.book.lesson.exercise(number))] if number else []
         return [*lines, INDENT + _place_of(self.result.failure.unwritten_rule, self.book)]
 
 
-def failure_to_show(lessons: Iterable[TestedLesson]) -> Failed | None:
+def failure_to_show(lessons: Iterable[TestedLesson]) -> ShownFailure | None:
     """The first failure of a rule that is written. Otherwise the first rule to write, in a begun lesson if possible."""
     failures = [failed for tested in lessons for failed in _failures_in(tested)]
-    written = [failed for failed in failures if failed.result.written]
-    if written or not failures:
-        return written[0] if written else None
-    return next((failed for failed in failures if _is_begun(failed.book)), failures[0])
+    of_written_rules = [failed for failed in failures if failed.result.written]
+    in_begun_lessons = [failed for failed in failures if not is_blank(failed.book)]
+    candidates = of_written_rules or in_begun_lessons or failures
+    return candidates[0] if candidates else None
 
 
-def _failures_in(tested: TestedLesson) -> list[Failed]:
+def _failures_in(tested: TestedLesson) -> list[ShownFailure]:
     """One failure for each exercise that has any, with the optional exercises last."""
     if tested.book is None or tested.report is None:
         return []
@@ -114,14 +116,10 @@ def _failures_in(tested: TestedLesson) -> list[Failed]:
         # Later parts of a project's stage build on the earlier ones, so there the order alone decides.
         written = [] if tested.book.lesson.is_project else [result for result in candidates if result.written]
         if candidates:
-            failures.append(Failed(tested.book, tested.report, (written or candidates)[0]))
+            failures.append(ShownFailure(tested.book, tested.report, (written or candidates)[0]))
     failures.sort(key=lambda failed: failed.result.extra)
     # All stages test the same file, so a later one also fails for whatever the student has not begun.
     return failures[:1] if tested.book.lesson.is_project else failures
-
-
-def _is_begun(book: Workbook) -> bool:
-    return has_work(read_text(book.exercise), book.lesson, steps_or_none(book.lesson))
 
 
 def _place_of(rule: str, book: Workbook) -> str:
@@ -138,7 +136,7 @@ def _place_of(rule: str, book: Workbook) -> str:
     return str(book.exercise)
 
 
-def _picture_rows(picture: Comparison, width: int, height: int) -> Lines:
+def _picture_rows(picture: Comparison, width: int, height: int) -> list[str]:
     """The largest form of a picture that fits. The lines of the student's code explain most, so they stay longest."""
     omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
     if picture.sections:  # A project's report begins with what matters most, so it loses its end.
@@ -160,7 +158,7 @@ def _can_draw() -> bool:
     return True
 
 
-def lines_after_a_pass(book: Workbook, report: Report) -> Lines:
+def lines_after_a_pass(book: Workbook, report: Report) -> list[str]:
     """Lead on to the next exercise, or from a finished lesson to the next one and to handing in."""
     if not book.is_finished or book.stale:
         return [line.strip() for line in advice(book, report)]

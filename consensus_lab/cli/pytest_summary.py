@@ -6,6 +6,7 @@ keep the lessons' tests out of its two lists in the terminal, unless the user ha
 
 from __future__ import annotations
 
+import math
 import os
 import re
 import sys
@@ -17,18 +18,17 @@ import pytest
 
 from consensus_lab.cli import is_terminal
 from consensus_lab.cli.grade_report import indented, rows_of
-from consensus_lab.cli.next_failure import Lines, failure_to_show, lines_after_a_pass
+from consensus_lab.cli.next_failure import ShownFailure, failure_to_show, lines_after_a_pass
 from consensus_lab.grading.grade import LESSON_TESTS
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun, TestedLesson
-from consensus_lab.grading.reports import Report, lending, without_repeats
+from consensus_lab.grading.reports import lending, without_repeats
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
-from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import beginning, columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import program_to_type, runnable
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.written import is_untouched
+from consensus_lab.work.written import is_blank
 
 SCREEN_ROWS = 30
 ROWS_OF_PYTEST = 8
@@ -38,7 +38,7 @@ ASKS_FOR_FAILURES = re.compile(r"--tb|--report-chars|-[lqsvx]*r")
 ELSEWHERE = "Your answers are not in {here}, but in {there}. To grade them, run:"
 
 
-class Summary:
+class PlainRunSummary:
     """The hooks that print the end of a `PlainRun`, and store its verdicts as `grade` does."""
 
     def __init__(self, run: PlainRun, config: pytest.Config) -> None:
@@ -57,7 +57,7 @@ class Summary:
         """Store what has passed and where, so that `learn list` and `learn pack` count it."""
         for tested in self._run.lessons.values():
             report = tested.on_whole_exercises()
-            if tested.book is None or report is None or not report.results or _is_blank(tested.book):
+            if tested.book is None or report is None or not report.results or is_blank(tested.book):
                 continue
             error = tested.book.remember_report(report)
             if error:
@@ -73,26 +73,31 @@ class Summary:
             yield
         if self._config.option.collectonly:
             return
-        # A blank file has no next rule to write if the student's answers are elsewhere.
-        failed = failure_to_show(tested for tested in self._lessons if not self._work_instead_of(tested.book))
         table = self._table()
         notes = self._notes()
-        self._last_lines = self._lines_on_other_files()
         if table:
             title = tr("points")
             extra_columns = columns(title) - len(title)  # pytest takes a Chinese character for one column.
             terminalreporter.write_sep("=", title, fullwidth=self._width - extra_columns)
         self._print([*table, *self._rows(notes)])
+
+        # A blank file has no next rule to write if the student's answers are elsewhere.
+        failed = failure_to_show(tested for tested in self._lessons if not self._work_instead_of(tested.book))
         if failed is None:
-            self._last_lines[:0] = self._advice_after_a_pass(terminalreporter)
-        elif self._shows_everything:
-            self._last_lines[:0] = failed.way_to_see()
+            advice = self._advice_after_a_pass(terminalreporter)
         else:
-            self._last_lines[:0] = failed.advice()
-            used_rows = ROWS_OF_PYTEST + len(table) + self._height([*notes, *self._last_lines])
-            has_several = len(self._lessons) > 1  # Their table may fill the screen by itself.
-            room = SCREEN_ROWS // 2 if has_several else SCREEN_ROWS - used_rows
-            self._print(["", *failed.rows(self._width, room - 1, names_lesson=has_several)])
+            advice = failed.way_to_see() if self._shows_everything else failed.advice()
+        self._last_lines = [*advice, *self._lines_on_other_files()]
+        if failed is not None and not self._shows_everything:
+            other_rows = ROWS_OF_PYTEST + len(table) + self._height([*notes, *self._last_lines])
+            self._print_failure(failed, room=SCREEN_ROWS - other_rows)
+
+    def _print_failure(self, failed: ShownFailure, room: int) -> None:
+        has_several_lessons = len(self._lessons) > 1
+        if has_several_lessons:  # Their table may fill the screen by itself.
+            room = SCREEN_ROWS // 2
+        rows = failed.rows(self._width, room - 1, names_lesson=has_several_lessons)
+        self._print(["", *rows])
 
     def pytest_unconfigure(self) -> None:
         """What to do next stands directly above the prompt."""
@@ -127,8 +132,8 @@ class Summary:
         worth = sum(test["points"] for test in tests)
         return earned, worth
 
-    def _notes(self) -> Lines:
-        """Why points are missing or uncertain. The halving names tests, so it is told only where all are shown."""
+    def _notes(self) -> list[str]:
+        """Why points are missing or uncertain. The note on halved points names tests, so it needs the whole list."""
         notes = [*self._run.ledger.left_out, *self._run.notes]
         for report in (tested.report for tested in self._lessons if tested.report):
             notes += [result.message for result in report.results if result.status == "absent"]
@@ -142,17 +147,17 @@ class Summary:
 
     # -- what to do next -----------------------------------------------------------------------------------------------
 
-    def _advice_after_a_pass(self, reporter: pytest.TerminalReporter) -> Lines:
+    def _advice_after_a_pass(self, reporter: pytest.TerminalReporter) -> list[str]:
         has_other_trouble = reporter.stats.get("failed") or reporter.stats.get("error")
         if len(self._lessons) != 1 or has_other_trouble:
             return []
         tested = self._lessons[0]
-        report: Report | None = tested.on_whole_exercises()
+        report = tested.on_whole_exercises()
         if tested.book is None or report is None or not report.passed:
             return []
         return lines_after_a_pass(tested.book, report)
 
-    def _lines_on_other_files(self) -> Lines:
+    def _lines_on_other_files(self) -> list[str]:
         """Say so if the student has other answers than those that were graded."""
         lines = []
         blanks = []
@@ -165,16 +170,16 @@ class Summary:
             elif choice := Folders.of_user().notice_of_choice(book):
                 lines.append(choice)
         if found:
-            here, there = (tr(", ").join(str(book.exercise.parent) for book in books) for books in (blanks, found))
-            lines += [tr(ELSEWHERE, here=here, there=there), *indented(_commands_that_grade(found))]
+            lines.append(tr(ELSEWHERE, here=_folders_of(blanks), there=_folders_of(found)))
+            lines += indented(_commands_that_grade(found))
         return lines
 
     def _work_instead_of(self, book: Workbook | None) -> Workbook | None:
         """The student's answers to a lesson, if pytest was given a blank file."""
-        if book is None or not _is_blank(book):
+        if book is None or not is_blank(book):
             return None
         work = Folders.of_user().find(book.lesson)
-        return None if work is None or _is_blank(work) else work
+        return None if work is None or is_blank(work) else work
 
     # -- printing ------------------------------------------------------------------------------------------------------
 
@@ -182,7 +187,7 @@ class Summary:
     def _width(self) -> int:
         return self._config.get_terminal_writer().fullwidth
 
-    def _rows(self, lines: Lines) -> Lines:
+    def _rows(self, lines: list[str]) -> list[str]:
         """Wrap lines between their words. A line with a command stays whole, and so does any line for a pipe."""
         if not is_terminal(sys.stdout):
             return "\n".join(lines).splitlines()
@@ -192,10 +197,10 @@ class Summary:
             rows += [line] if is_pytest_command else rows_of([line], self._width)
         return rows
 
-    def _height(self, lines: Lines) -> int:
+    def _height(self, lines: list[str]) -> int:
         """The number of rows on the screen, which wraps a long command."""
         widths = [columns(click.unstyle(runnable(row))) for row in self._rows(lines)]
-        return sum(len(range(0, width, self._width)) or 1 for width in widths)
+        return sum(max(1, math.ceil(width / self._width)) for width in widths)
 
     def _print(self, rows: Iterable[str]) -> None:
         writer = self._config.get_terminal_writer()
@@ -231,14 +236,11 @@ def _required(tests: list[CollectedTest]) -> list[CollectedTest]:
     return [test for test in tests if not test["extra"]] or tests
 
 
-def _is_blank(book: Workbook) -> bool:
-    try:
-        return is_untouched(book)
-    except BadInput:
-        return False
+def _folders_of(books: Sequence[Workbook]) -> str:
+    return tr(", ").join(str(book.exercise.parent) for book in books)
 
 
-def _commands_that_grade(books: Sequence[Workbook]) -> Lines:
+def _commands_that_grade(books: Sequence[Workbook]) -> list[str]:
     if all(book.exercise.with_name(LESSON_TESTS).is_file() for book in books):
         return [" ".join([program_to_type("pytest"), *(book.typed for book in books)])]
     return [f"consensus-lab grade {book.typed}" for book in books]

@@ -54,11 +54,11 @@ PROBE = "__lesson_check__"
 
 A test that finds the variable there knows that none of the methods is written yet.
 """
-untold_runs: ContextVar[str] = ContextVar("untold_runs", default="none")
+omitted_runs: ContextVar[str] = ContextVar("omitted_runs", default="none")
 """The failures that get neither steps nor a trace: "none", those of "unwritten" rules, or "all".
 
-A screen needs the run of an unwritten rule to pose a prediction. Plain pytest doesn't, and an untouched project fails
-in ways that have nothing to do with the student.
+A screen needs the run of an unwritten rule, because a prediction asks about it. Plain pytest needs no such run. For an
+untouched file it needs none at all, since a project also fails stages that never reach an unwritten rule.
 """
 
 
@@ -152,8 +152,8 @@ class Finding:
             case=self.failing,
             setting=self._setting,
         )
-        untold = untold_runs.get()
-        if untold == "all" or (untold == "unwritten" and self.kind is NotWritten):
+        omitted = omitted_runs.get()
+        if omitted == "all" or (omitted == "unwritten" and self.kind is NotWritten):
             raise self.kind(failure._replace(setting=""), self, case or self.cast) from None
         raise self.kind(self._with_run(failure), self, case or self.cast) from None
 

@@ -217,7 +217,7 @@ class Lesson:
         return translation if (self.folder / translation).is_file() else file
 
     def read(self, file: str) -> str:
-        """The text of a file. That of exercise.py never has a student's answers. Raises BadInput if it is not text."""
+        """The text of a file. A student's answers in exercise.py are left out. Raises BadInput if it is not text."""
         blank = self._blank_for_edited_template() if file == "exercise.py" else ""
         return blank or read_text(self.folder / file)
 

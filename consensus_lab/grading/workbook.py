@@ -108,21 +108,21 @@ class Workbook:
     def private(self) -> Path:
         """The hidden folder for traces, backups and progress.
 
-        It is beside the student's file, but nothing may be written beside a template. For answers in lessons/, it is at
-        the top of the repository, and for the lesson as it is shipped, it is in the working directory. If that is a
+        It is beside the student's file, except that nothing may be written beside a template. Answers in lessons/ have
+        theirs at the top of the repository. An untouched lesson has it in the working directory. If that directory is a
         student's folder for another lesson, this lesson gets a subfolder, so that the files of the two don't mix.
         """
         if self.original is not None:
             return self.original.private
+        beside_file = self.exercise.parent / PRIVATE
         repository = self._repository
-        # Up to release 0.10.0, an installed wheel stored the progress beside the file. It stays there.
-        has_earlier_progress = self.started and os.path.isfile(self.exercise.parent / PRIVATE / "state.json")
-        if repository is not None and not has_earlier_progress:
-            is_in_lessons = Path.cwd().resolve().is_relative_to(repository / "lessons")
-            if self.started or is_in_lessons:
-                return repository / PRIVATE / self.lesson.name
         if self.started:
-            return self.exercise.parent / PRIVATE
+            # Up to release 0.10.0, an installed wheel stored the progress beside a template, too. It stays there.
+            if repository is None or os.path.isfile(beside_file / "state.json"):
+                return beside_file
+            return repository / PRIVATE / self.lesson.name
+        if repository is not None and Path.cwd().resolve().is_relative_to(repository / "lessons"):
+            return repository / PRIVATE / self.lesson.name
         local_file = Path("exercise.py")
         is_in_another_lesson = local_file.is_file() and local_file.resolve() != self.exercise.resolve()
         return Path(PRIVATE, self.lesson.name) if is_in_another_lesson else Path(PRIVATE)

@@ -4,8 +4,8 @@
 `work.answers`. A copy that the user has named always counts.
 
 **Answers in the template, lessons/NAME/exercise.py, are work too.** They count if there are more of them than in the
-copy, or just as many and they were saved later. We never write there, so a command that has to write takes them into
-the copy first.
+copy, or just as many and they were saved later. We never write there. A step, `learn` and `learn start` take the
+answers into the copy, and any other command that would change the file is refused.
 
 **If two files have different answers, a command says which one it has used, and a pack which one it has left out.**
 """
@@ -33,7 +33,7 @@ from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.taking import take_answers, take_progress
-from consensus_lab.work.written import answered, answers_only_in, is_untouched, steps_or_none
+from consensus_lab.work.written import answered, answers_only_in, is_blank, steps_or_none
 
 FILE = "exercise.py"
 SPARE_HOME = "consensus-lab"
@@ -101,17 +101,16 @@ class Folders:
         if chosen is not None and os.path.isfile(chosen):
             return Workbook(lesson, self._after_move(chosen))
         copy = self._find_copy(lesson)
-        books = [copy] if copy else []
-        books += self._answered_templates(lesson)
-        if len(books) < 2:
-            return books[0] if books else None
-        return max(books, key=_how_far)
+        templates = self._answered_templates(lesson)
+        if not templates:
+            return copy
+        return max([copy, *templates] if copy else templates, key=_how_far)
 
     def _find_copy(self, lesson: Lesson) -> Workbook | None:
         files = self._copies(lesson)
         if len(files) < 2:
             return Workbook(lesson, files[0]) if files else None
-        written = (file for file in files if not _is_blank(lesson, file))
+        written = (file for file in files if not is_blank(Workbook(lesson, file)))
         writable = (file for file in files if is_writable(file))
         return Workbook(lesson, next(chain(written, writable, files)))
 
@@ -126,7 +125,7 @@ class Folders:
         return [file for file in by_path.values() if not Workbook(lesson, file).is_template]
 
     def _answered_templates(self, lesson: Lesson) -> list[Workbook]:
-        """The templates that have answers: in the repository that we are in or run from, or where pytest saw them."""
+        """The templates with answers. We look in this installation, above the working folder, and where pytest ran."""
         folders = [lesson.folder]
         with suppress(OSError):  # The working folder may have been deleted.
             folders += [above / "lessons" / lesson.name for above in (Path.cwd(), *Path.cwd().parents)]
@@ -137,7 +136,7 @@ class Folders:
                 files.append(Path(remembered))
         existing = dict.fromkeys(file.resolve() for file in files if os.path.isfile(file))
         books = [Workbook(lesson, relative_to_cwd(file)) for file in existing]
-        return [book for book in books if book.is_edited_template and not _is_blank(lesson, book.exercise)]
+        return [book for book in books if book.is_edited_template and not is_blank(book)]
 
     def files_of_lessons(self) -> list[str]:
         """The absolute paths of the learner's files for the built-in lessons, without the projects."""
@@ -166,7 +165,7 @@ class Folders:
 
     def take_along(self, template: Workbook, copy: Workbook) -> str:
         """Bring the answers in a template into a copy, and return the sentences that say so. Raises BadInput."""
-        was_blank = _is_blank(copy.lesson, copy.exercise)
+        was_blank = is_blank(copy)
         details = take_answers(copy, template, other_lessons=copy.lesson.uses)
         take_progress(copy, template)
         with suppress(OSError):
@@ -197,7 +196,7 @@ class Folders:
         local = None if book.lesson.own else local_copy(book.lesson)
         if local is None or local.is_template or self._after_move(local.exercise).resolve() == book.exercise.resolve():
             return ""
-        if not _is_blank(book.lesson, local.exercise) or _is_blank(book.lesson, book.exercise):
+        if not is_blank(local) or is_blank(book):
             return ""
         sentence = "Using your work in {folder}, because {file} has no answers yet."
         return tr(sentence, folder=book.exercise.parent, file=local.exercise)
@@ -252,7 +251,11 @@ class Folders:
         other = Path(remembered)
         with suppress(OSError):
             is_newer = other.stat().st_mtime_ns >= book.exercise.stat().st_mtime_ns
-            if is_newer and other.read_bytes() != book.exercise.read_bytes() and not _is_blank(book.lesson, other):
+            if (
+                is_newer
+                and other.read_bytes() != book.exercise.read_bytes()
+                and not is_blank(Workbook(book.lesson, other))
+            ):
                 return other
         return None
 
@@ -315,18 +318,11 @@ class Folders:
             return
         known = self._remembered("work").get(book.lesson.name)
         is_elsewhere = isinstance(known, str) and known != os.path.abspath(book.exercise) and os.path.isfile(known)
-        if is_elsewhere and _is_blank(book.lesson, book.exercise) and not _is_blank(book.lesson, Path(str(known))):
+        if is_elsewhere and is_blank(book) and not is_blank(Workbook(book.lesson, Path(str(known)))):
             return
         self._preferences.remember(
             "work", self._remembered("work") | {book.lesson.name: os.path.abspath(book.exercise)}
         )
-
-
-def _is_blank(lesson: Lesson, file: Path) -> bool:
-    try:
-        return is_untouched(Workbook(lesson, file))
-    except BadInput:
-        return False  # Whoever opens the file says why it cannot be read.
 
 
 def _how_far(book: Workbook) -> tuple[bool, int, int]:
@@ -335,7 +331,7 @@ def _how_far(book: Workbook) -> tuple[bool, int, int]:
         answers = answered(read_text(book.exercise), book.lesson, steps_or_none(book.lesson))
     except BadInput:
         answers = []  # Whoever opens the file says why it cannot be read.
-    return not _is_blank(book.lesson, book.exercise), len(answers), book.exercise.stat().st_mtime_ns
+    return not is_blank(book), len(answers), book.exercise.stat().st_mtime_ns
 
 
 def is_writable(file: Path) -> bool:

@@ -22,6 +22,14 @@ def is_untouched(book: Workbook) -> bool:
     return not has_work(read_text(book.exercise), lesson, steps_or_none(lesson))
 
 
+def is_blank(book: Workbook) -> bool:
+    """Like `is_untouched`, but an unreadable file may hold work. Whoever opens it says why it cannot be read."""
+    try:
+        return is_untouched(book)
+    except BadInput:
+        return False
+
+
 def steps_or_none(lesson: Lesson) -> Sequence[Step]:
     try:
         return steps_of(lesson).all

@@ -103,6 +103,5 @@ def test_it_speaks_chinese(foreign: Path, home: Path):
 
 
 def test_all_lessons_and_templates_have_the_same_conftest():
-    templates = [TEMPLATES / kind / "conftest.py.txt" for kind in ("lesson", "project")]
-    files = [*REPO.glob("lessons/*/conftest.py"), *templates]
+    files = [*REPO.glob("lessons/*/conftest.py"), TEMPLATES / "lesson" / "conftest.py.txt"]
     assert len({file.read_bytes() for file in files}) == 1

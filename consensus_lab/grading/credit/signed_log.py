@@ -86,7 +86,7 @@ class Orders:
     is_additional: bool = False  # The tests are not the lesson's. They need no `points` mark, and are kept secret.
     briefly: bool = False  # Stop each exercise at its first failure. That gives a verdict, but no meaningful points.
     explain: bool = True  # Spend extra time on explaining failures. It is off when an author checks a lesson.
-    untold_runs: str = "none"  # the failures that get neither steps nor a trace: see `findings.untold_runs`
+    omitted_runs: str = "none"  # the failures that get neither steps nor a trace: see `findings.omitted_runs`
     coverage: bool = False  # Log which rules the tests reach.
 
     # Limits and precautions

@@ -40,7 +40,7 @@ from consensus_lab.check.story import Disagreement, Story
 from consensus_lab.grading.exercise_checks import begin, perform, script
 from consensus_lab.grading.failure import Failure as FailedTest
 from consensus_lab.grading.failure import SavedRun
-from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, printed_lines, untold_runs, unwritten
+from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, omitted_runs, printed_lines, unwritten
 from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.projects.guards import GUARDS, refusal_of
 from consensus_lab.grading.promises.common_errors import what_raised
@@ -547,7 +547,7 @@ def _message_or_timer_class(choice: Choice) -> type:
 def _message_of(finding: Finding, remark: str = "") -> FailedTest:
     """Describe a failing run: the cause, the steps, the rules' output, and its saved trace."""
     cause = " ".join((finding.heading or finding.claim).split())
-    if untold_runs.get() == "all":
+    if omitted_runs.get() == "all":
         return FailedTest(cause)
     # The trace says how its run was found. It must not name the command `fuzz`, which uses other nodes and faults than
     # a stage of a project, and so could not repeat the run.

@@ -27,7 +27,7 @@ import pytest
 
 from consensus_lab.grading.credit.signed_log import Orders, orders_for
 from consensus_lab.grading.difference_from_library import taught
-from consensus_lab.grading.findings import title, untold_runs
+from consensus_lab.grading.findings import omitted_runs, title
 from consensus_lab.grading.lessons import Lesson, lesson_of
 from consensus_lab.grading.pictures.failures import taught_in
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
@@ -65,7 +65,7 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
     orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
     taught_token = taught.set(_words_of(orders.lesson))
-    untold_token = untold_runs.set(all_orders.untold_runs if logged_run else "unwritten")
+    omitted_token = omitted_runs.set(all_orders.omitted_runs if logged_run else "unwritten")
     try:
         module = logged_run.load(path) if logged_run else load_for(exercise_of(request.node), path)
         yield Submission(path, module, orders)
@@ -73,7 +73,7 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
         filing.reset(filing_token)
         title.reset(title_token)
         taught.reset(taught_token)
-        untold_runs.reset(untold_token)
+        omitted_runs.reset(omitted_token)
 
 
 def _traces_for(exercise: Path) -> Path:
@@ -117,4 +117,4 @@ def pytest_configure(config: pytest.Config) -> None:
     else:
         plain_run = PlainRun(ledger)
         config.pluginmanager.register(plain_run)
-        config.pluginmanager.register(import_module(SUMMARY).Summary(plain_run, config))
+        config.pluginmanager.register(import_module(SUMMARY).PlainRunSummary(plain_run, config))
