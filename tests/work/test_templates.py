@@ -1,13 +1,16 @@
 """Answers that a student writes into lessons/NAME/exercise.py count, and no command writes there."""
 
+import io
 import json
 import os
 import shutil
+import zipfile
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.grading import lessons as lessons_module
+from consensus_lab.grading.authoring.kits import github_repository, gradescope_zip
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.projects.used_files import used_file
@@ -177,3 +180,13 @@ def test_a_class_that_is_missing_from_a_template_gets_no_command_that_would_be_r
     graded = output_of("grade", str(TEMPLATE.parent), "3")
     assert "has no class VotingAcceptor" in graded
     assert "learn reset" not in graded
+
+
+def test_a_kit_has_none_of_the_answers_that_its_teacher_has_tried(tmp_path):
+    write_in_template("VotingAcceptor")
+    lesson = find_lesson(NAME)
+    github_repository(lesson, tmp_path / "kit", package="consensus-lab")
+    with zipfile.ZipFile(io.BytesIO(gradescope_zip(lesson))) as autograder:
+        in_autograder = autograder.read(f"consensus_lab/_lessons/{NAME}/exercise.py")
+    for template in (in_autograder, (tmp_path / "kit" / "exercise.py").read_bytes()):
+        assert template.count(b"raise NotImplementedError") == len(lesson.exercises)

@@ -11,7 +11,6 @@ import hashlib
 import io
 import re
 import shlex
-import shutil
 import tomllib
 import zipfile
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -94,7 +93,7 @@ def _write_repository(places: Mapping[Lesson, Path], folder: Path, package: str 
     for lesson, place in places.items():
         place.mkdir(exist_ok=True)
         for name in lesson.files:
-            shutil.copyfile(lesson.folder / name, place / name)
+            (place / name).write_bytes(lesson.shipped_bytes(name))
 
 
 def _template(name: str) -> str:
@@ -195,15 +194,15 @@ def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:
     for home in HOMES:
         for source in (*home.glob(PATH), *sorted(home.glob(f"{UNITS}/*.toml"))):
             sources["_lessons" / source.relative_to(home)] = source
-    for lesson in course:
-        for source in sorted(lesson.folder.iterdir()):
-            if not is_secret(source.name):
-                sources[Path("_lessons", lesson.name, source.name)] = source
 
     files = {}
     for target, source in sources.items():
         if source.is_file():
             files[f"consensus_lab/{target.as_posix()}"] = source.read_bytes()
+    for lesson in course:
+        for source in sorted(lesson.folder.iterdir()):
+            if source.is_file() and not is_secret(source.name):
+                files[f"consensus_lab/_lessons/{lesson.name}/{source.name}"] = lesson.shipped_bytes(source.name)
     return files
 
 
