@@ -782,6 +782,10 @@ class Deck:
             self._boards[at] = scenes.with_waits(board, self.world(at), self._deadline)
         return self._boards[at]
 
+    def board_after(self, cursor: int) -> Board:
+        """The protocol's board after this number of steps in their recorded order, even in the middle of a round."""
+        return self._style.board(self.board, self._recorded_world(cursor))
+
     def _deadline(self, node: Address, armed: Armed) -> int:
         """When a timer runs out. A story may fire it at another time than the picker would."""
         fired_at = self._firing_times.get((node, armed.timer, armed.since))

@@ -70,7 +70,7 @@ def marks() -> dict[str, Mark]:
         "group": Mark("║ ║", "ink", tr("a group of nodes, such as a majority; a dashed frame is hypothetical")),
         "watches": Mark("◉", "blue", tr("a client watches this znode")),
         "enough": Mark("✓", "green", tr("a quorum is reached, or something has succeeded")),
-        "timer": Mark("◷", "amber", tr("a timer is running")),
+        "timer": Mark("◷", "amber", tr("a timer: one that has run out, or the next one to do so")),
         "countdown": Mark("█▌··", "grey", tr("the time left until a node's timer expires")),
         "nothing": Mark(NOTHING, "grey", tr("no value, as in a reply that carries no data")),
         "hidden": Mark("‹ › …", "grey", tr("there is more to see in a larger window")),
@@ -84,11 +84,12 @@ def diagram_marks() -> list[Mark]:
     return [
         Mark("●─▶─▶", "ink", tr("the same message from each ● to each ▶; the current round is bold")),
         Mark("○─▶", "ink", tr("a message whose sender has done something else since it left")),
-        *(shared[name] for name in ("refused", "flying", "held", "lost", "down", "paused")),
-        Mark("◷", "ink", tr("a timer has run out")),
+        Mark("↻", "ink", tr("a message that a node sends to itself")),
+        *(shared[name] for name in ("refused", "flying", "held", "lost", "down", "paused", "star", "timer")),
+        Mark("▐█▌", "green", tr("an outcome, such as a decision or a committed entry")),
         Mark(PENCIL, "blue", tr("a record has reached the disk")),
         Mark("→ ←", "ink", tr("a client's request, and the answer to it")),
-        Mark("⋯", "grey", tr("a round whose messages are left out; d draws them")),
+        Mark("⋯", "grey", tr("messages that are summed up in one line; d draws them")),
     ]
 
 

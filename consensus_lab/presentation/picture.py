@@ -338,6 +338,10 @@ class Board(NamedTuple):
     # Another token and speech for a message, by its sender and name, if the board knows more than the message says.
     reworded: Mapping[tuple[Address, str], tuple[Chip, str]] = {}
     arrivals: Mapping[Arrival, Meaning] = {}  # like `reworded`, but for single messages, once they have arrived
+    # The classes of messages, timers and decisions that a sequence diagram draws only while the board does, by their
+    # names. Each has the words that sum it up afterward, such as "election". If those are empty, it leaves no trace.
+    passing: Mapping[str, str] = {}
+    implied_words: tuple[str, ...] = ()  # a diagram leaves them out of its labels, such as the only transaction's name
 
 
 def tone_of(value: Any, otherwise: Tone = "ink") -> Tone:

@@ -1,11 +1,13 @@
-"""Any run can be shown as a sequence diagram that grows by rounds, and never tells what comes later."""
+"""Any run can be shown as a sequence diagram that says what the board says, and never tells what comes later."""
 
 import re
 from collections import Counter
 
 import pytest
+from textual.color import Color
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.legend import diagram_marks, marks
 from consensus_lab.board.stills.growing import GrowingStill
 from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.terminal import Foot, draw_diagram
@@ -17,13 +19,60 @@ from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.sim import Crash, Drop
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
+from consensus_lab.tui.board.sheet import tone_style
+from consensus_lab.tui.colours import colours_of, contrast
 from consensus_lab.tui.opening import free_session, open_session
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
+from tests.board.same_facts import Picture
 from tests.board.test_own_boards import TEMPLATE
 from tests.conftest import REPO
 from tests.tui.screens import toy_session
 
 BASIC_RUNS = ["two-phase-commit/commits", "three-phase-commit/commits", "paxos/one-proposer", "zab/one-write"]
+SUBJECTS_OF_THE_PATH = (
+    "two-phase-commit/",
+    "three-phase-commit/",
+    "voting/",
+    "paxos/",
+    "election/",
+    "zab/",
+    "zookeeper/",
+)
+STORIES_OF_THE_PATH = [story for story in scenario_files() if story.startswith(SUBJECTS_OF_THE_PATH)]
+COIN = """
+from dataclasses import dataclass
+from consensus_lab.kernel import Cast, Process, message, upon
+
+@message
+class Go: ...
+
+@message
+class Whisper:
+    value: int
+
+@message
+class Coin:
+    side: int
+
+@dataclass
+class Server(Process):
+    @upon(Go)
+    def go(self, go, ctx):
+        ctx.set_timer(Coin(1), 1)
+
+    @upon(Coin)
+    def toss(self, coin, ctx):
+        ctx.send(ctx.me, Whisper(coin.side))
+        ctx.send("s2", Whisper(0))
+
+    @upon(Whisper)
+    def hear(self, whisper, ctx):
+        if whisper.value:
+            ctx.decide(whisper.value)
+
+def cast():
+    return Cast("mine", {"s1": Server(), "s2": Server()}, requests=(("s1", Go()),))
+"""
 
 
 def diagram_of(session, at=0):
@@ -45,9 +94,11 @@ def after_rounds(model, count):
 
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("story", [*BASIC_RUNS, "zab/normal"])
-def test_a_basic_run_fits_one_window_with_its_notes(story, language):
+def test_a_basic_run_fits_one_window_with_all_its_nodes(story, language):
     with speaking(language):
-        text = text_of(diagram_of(story, at=99))
+        model = diagram_of(story, at=99)
+        text = text_of(model)
+    assert set(Picture(model).xs) == set(model.world.cast.addresses)
     assert len(text.splitlines()) == 30
     assert not re.search("[↑↓]", text), text
 
@@ -56,45 +107,117 @@ def test_the_current_round_is_bright_and_later_ones_are_hidden():
     lines = text_of(diagram_of("three-phase-commit/commits", at=3)).splitlines()
     assert [re.sub(r"\W+", " ", line).split() for line in lines if "━" in line] == [["3", "Yes", "Yes"]]
     assert any("─ CanCommit ─" in line for line in lines)
-    assert any("PreCommit (in flight)" in line for line in lines)
-    assert not any("PreAck" in line or "(1)" in line for line in lines)
+    assert not any("PreCommit" in line or "PreAck" in line for line in lines if "│" in line)
+
+
+def test_a_lost_label_keeps_off_the_lane_of_the_node_that_got_its_copy():
+    picture = Picture(diagram_of("two-phase-commit/coordinator-crashes-after-one", at=5))
+    lost, crash = ("".join(row) for row in picture.current[:2])
+    assert re.search(r"●╌+│╌+ Commit ╌+✗╌+✗ lost", lost)
+    assert crash.split() == ["▍", "✗", "crash", "│", "blocked", "blocked"]
+
+
+def test_a_fold_says_what_it_holds_and_shows_the_rejection_that_its_caption_is_about():
+    model = diagram_of("paxos/duel", at=12)
+    text = "\n".join("".join(row) for row in Picture(model).current)
+    assert re.search(r"more messages: .*Prepare.*Accept 4\.p2 blue.*rejected ⊘.*a3: promised 5\.p1", text, re.DOTALL)
+    assert all(words in after_rounds(model, 1) for words in ("⋯ They duel three more times.", "▐red chosen (5.p1)▌"))
+
+
+def test_a_plan_chooses_only_the_order_of_the_lanes_and_their_titles():
+    text = text_of(diagram_of("paxos/duel", at=3))
+    assert text.splitlines()[1].split() == ["p1", "a1", "a2", "a3", "p2", "l1", "l2"]
+    assert "wants red" in text.splitlines()[2]
+    assert "Prepare 1.p1" in text_of(diagram_of("paxos/one-proposer", at=2)), "its figure calls the ballot n"
+    assert "Yes" in text_of(diagram_of("two-phase-commit/only-informed-lost", at=3)), "its figure begins later"
+    assert "new leader" not in text_of(diagram_of("zab/new-leader", at=2)).splitlines()[2], "n2 is not elected yet"
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "words", "tone"),
+    [
+        ("two-phase-commit/commits", 9, "commit", "green"),
+        ("two-phase-commit/one-votes-no", 9, "abort", "red"),
+        ("paxos/one-proposer", 4, "red chosen (1.p1)", "red"),
+        ("zab/trunc", 3, "✗ 2.2 2.3 2.4 deleted", "red"),
+    ],
+)
+def test_an_outcome_has_the_boards_words_and_color(story, at, words, tone):
+    spans = [span for line in Picture(diagram_of(story, at)).drawing.lines for span in line]
+    assert {span.tone for span in spans if span.text.strip() == words} == {tone}
+
+
+def test_the_margin_names_each_phase_once():
+    margin = re.findall(r"^ ([A-Z]+) +\d+ ", text_of(diagram_of("zab/normal", at=99)), re.MULTILINE)
+    assert margin == ["ELECTION", "DISCOVERY", "SYNCHRONIZATION", "BROADCAST"]
+
+
+@pytest.mark.parametrize("theme", ["textual-light", "textual-dark"])
+def test_earlier_arrows_are_legible_on_a_projector(theme):
+    colours = colours_of(theme)
+    lines = Picture(diagram_of("paxos/highest-wins", at=12)).drawing.lines
+    assert any("───" in span.text for line in lines for span in line)
+    tones = {span.tone for line in lines for span in line if span.text.strip("│ ")}
+    shades = [Color.from_rich_color(tone_style(colours, tone, False, False).color) for tone in tones]
+    assert min(contrast(shade, colours.background) for shade in shades) >= 4.5
+
+
+def test_a_sign_has_one_meaning_in_both_views():
+    meanings = {mark.sign: mark.meaning for mark in marks().values()}
+    assert [mark for mark in diagram_marks() if meanings.get(mark.sign, mark.meaning) != mark.meaning] == []
 
 
 def test_a_message_in_flight_does_not_betray_that_it_will_be_rejected():
     model = diagram_of("paxos/duel", at=6)
+    model.details = True
     assert "Accept 1.p1 red" in text_of(model)
     assert "⊘" not in text_of(model)
     model.show(7)
-    assert re.search(r"Promise 1\.p2.*\n.*Accept 1\.p1 red \(rejected\) ━*⊘", text_of(model))
+    assert "⊘ rejected" in text_of(model)
 
 
-def test_a_branch_drops_the_authors_plan_and_shows_faults_timeouts_and_disks():
+def test_a_branch_drops_the_authors_titles_and_shows_faults_timeouts_and_disks():
     model = diagram_of("two-phase-commit/commits", at=2)
     heads = text_of(model).splitlines()[1]
     vote = model.world.network.flight[0]
     model.take(Drop(vote.sender, vote.to, vote.message))
+    assert re.search("✗ lost.*in flight", text_of(model), re.DOTALL), "the other vote is still on its way"
     text = after_rounds(model, 3)
-    assert text.splitlines()[1] == heads
-    assert all(words in text for words in ("Yes T1 (lost)", "◷ timeout", "decides Abort"))
-    assert "Ann" not in text
-    assert "✎" not in text
+    assert text.splitlines()[1].split()[:2] == heads.split()[:2]
+    assert all(words in text for words in ("◷ timeout", "▐decided abort▌"))
+    assert not any(words in text for words in ("Ann", "✎", "T1"))
     model.take(Crash("p1"))
     assert all(words in text_of(model) for words in ("✗ crash", "✎ Prepared", "p1 ✗"))
+    model.details = True
+    assert "Abort T1" in text_of(model)
     model.back_to_the_story()
     assert "Ann's bank" in text_of(model)
 
 
-def test_a_message_that_outlives_its_sender_says_that_it_left_earlier():
+def test_a_message_that_outlives_its_sender_has_a_hollow_tail():
     model = diagram_of("two-phase-commit/commits", at=1)
     model.take(Crash("coordinator"))
-    assert re.search(r"✗ crash.*\(sent earlier\)", after_rounds(model, 1), re.DOTALL)
+    assert re.search(r"✗ crash.*○━+ VoteRequest", after_rounds(model, 1), re.DOTALL)
 
 
-def test_a_crash_is_shown_even_if_the_author_has_no_lane_for_its_node():
-    text = text_of(diagram_of("zab/new-leader", at=2))
-    assert "✗ n3: crash" in text
-    assert "Not drawn: n3." in text
-    assert "new leader" not in text.splitlines()[2], "n2 has not been elected yet"
+@pytest.mark.parametrize("details", [False, True])
+def test_a_users_protocol_shows_its_timers_by_name_and_the_message_that_a_node_sends_to_itself(details, tmp_path):
+    file = tmp_path / "mine.py"
+    file.write_text(COIN, encoding="utf-8")
+    model = diagram_of(free_session(free_board(str(file))))
+    model.details = details
+    text = after_rounds(model, 3)
+    assert re.search(r"◷ Coin\(side=1\).*↻ Whisper\(value=1\).*▐decided: 1▌", text, re.DOTALL), text
+
+
+def test_an_improvised_election_takes_one_line_and_its_connections_are_details():
+    model = diagram_of(free_session(free_board("zab", nodes=5)))
+    assert "vote n" in after_rounds(model, 1)
+    text = after_rounds(model, 4)
+    assert re.search(r"ELECTION +1 +⋯ n5 is elected\.\n.*FOLLOWERINFO", text), text
+    assert not re.search("vote n|Connect", text)
+    model.details = True
+    assert "Connect" in text_of(model, (100, 60))
 
 
 def test_heartbeats_are_details_and_an_idle_board_asks_for_a_request():
@@ -107,13 +230,13 @@ def test_heartbeats_are_details_and_an_idle_board_asks_for_a_request():
 
 
 def test_votes_that_cross_take_one_row_for_each_broadcast():
-    text = after_rounds(diagram_of(free_session(free_board("zab", nodes=5))), 1)
+    text = after_rounds(diagram_of(free_session(free_board("election", nodes=5))), 1)
     assert len([line for line in text.splitlines() if "━" in line]) == 5
 
 
 def test_a_loss_stands_below_the_partition_that_causes_it_and_the_partition_names_its_sides():
     text = text_of(diagram_of("three-phase-commit/partition-splits", at=4))
-    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit T1 \(lost\)", text)
+    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit.*✗ lost", text)
 
 
 def test_the_diagram_gives_a_nodes_reason_as_the_board_does():
@@ -166,17 +289,20 @@ def test_a_round_looks_the_same_whether_or_not_its_future_is_known(story):
             assert diagrams[0].draw(slide, 100, 30).rows == diagrams[1].draw(slide, 100, 30).rows
 
 
-@pytest.mark.soak(in_ci=[*ONE_OF_EACH_PROTOCOL], covering="each protocol")
+@pytest.mark.soak(
+    in_ci=sorted({*STORIES_OF_THE_PATH, *ONE_OF_EACH_PROTOCOL}),
+    covering="the stories of the path, and each protocol",
+)
 @pytest.mark.parametrize("story", scenario_files())
-def test_every_round_fits_adds_something_and_has_the_boards_messages_in_flight(story):
+def test_every_round_says_what_the_board_says_and_fits_a_small_window(story):
     model = diagram_of(story)
     events = RoundEvents(model.deck)
-    unplanned = GrowingDiagram(GrowingStill(model.deck))
     for at in range(1, model.deck.last + 1):
         model.show(at)
+        picture = Picture(model)
+        assert list(picture.flaws()) == [], picture.drawing.plain()
         flight = [sent for sent in model.world.network.flight if not isinstance(sent.message, Disconnected)]
         links = Counter(sent.link for sent in flight if sent.sender != sent.to)
         assert Counter((event.lane, event.to) for event in events.in_flight(at)) == links
-        for diagram in (model.diagram, unplanned):
-            drawing = draw_diagram(model.slide, diagram, 80, 24, status="", count="", foot=Foot(1, 1))
-            assert (len(drawing.lines), drawing.overflow, "▌" in drawing.plain()) == (24, False, True), drawing.plain()
+        drawing = draw_diagram(model.slide, model.diagram, 80, 24, status="", count="", foot=Foot(1, 1))
+        assert (len(drawing.lines), drawing.overflow, "▍" in drawing.plain()) == (24, False, True), drawing.plain()

@@ -1,4 +1,4 @@
-"""Nothing overlaps on the terminal's board, whatever a viewer does with the menus."""
+"""Whatever a viewer does with the menus, nothing overlaps on the board, and the diagram says what the board says."""
 
 import pytest
 
@@ -8,6 +8,7 @@ from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import free_session, of_performance
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
+from tests.board.same_facts import Picture
 from tests.board.what_if.mixes import BOARDS, Mixes
 from tests.board.whole_picture import flaws
 
@@ -33,8 +34,12 @@ class Branches(Mixes):
             self.model.show(at)
             slide = self.model.slide
             diagram = draw_diagram(slide, self.model.diagram, 80, 24, status="", count="", foot=Foot(1, 1))
-            if diagram.overflow or (at > 0 and "▌" not in diagram.plain()):
+            if diagram.overflow or (at > 0 and "▍" not in diagram.plain()):
                 yield f"the diagram lacks a part of round {at} after {self.done}\n{diagram.plain()}\n"
+            if at > 0 and not self.model.details:
+                picture = Picture(self.model)
+                for flaw in picture.flaws():
+                    yield f"{flaw}: diagram of round {at} after {self.done}\n{picture.drawing.plain()}\n"
             for flaw in flaws(slide):
                 yield f"{flaw}: round {at} after {self.done}\n{draw(slide, 80, 24).plain()}\n"
 

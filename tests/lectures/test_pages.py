@@ -41,9 +41,9 @@ def message(text, sender, to, sent, arrived, fate="arrived"):
 
 def test_a_broadcast_is_one_line_and_a_lost_message_has_no_head():
     asked = message("Ask", "a", "b", 1, 2), message("Ask", "a", "c", 1, 3)
-    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["Ask ▶ ▶", "✗ Yes lost"]
+    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["Ask ▶ ▶", "lost ✗ Yes"]
 
 
 def test_a_message_that_is_overtaken_is_not_drawn_as_arriving_first():
     lines = flow(message("Old", "a", "b", 1, 4), message("New", "a", "b", 2, 3))
-    assert lines == ["Old sent", "New ▶", "Old arrives ▶"]
+    assert lines == ["Old sent", "New ▶", "Old ▶ arrives"]

@@ -53,7 +53,7 @@ async def test_the_picture_is_what_the_screen_shows(golden, monkeypatch) -> None
 @on_screen
 async def test_the_readmes_diagram_is_what_the_screen_shows(golden, monkeypatch) -> None:
     monkeypatch.delenv("NO_COLOR", raising=False)
-    async with running(open_session("paxos/duel"), (100, 19), view="board") as (app, pilot):
+    async with running(open_session("paxos/duel"), (110, 19), view="board") as (app, pilot):
         await pilot.press("l", *["right"] * 7)
         picture = app.export_screenshot(title="consensus-lab play paxos/duel", simplify=True)
         golden(PICTURE.with_name("diagram.svg"), self_contained(picture))

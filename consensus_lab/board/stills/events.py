@@ -60,12 +60,13 @@ class StillEvent(NamedTuple):
     to: Address = ""  # the receiver of a message
     ended: int = 0  # the step in which a message arrived or was lost
     fate: Fate = "arrived"
-    chips: tuple[Chip, ...] = ()  # a value that consists of boxes, such as a log
+    chips: tuple[Chip, ...] = ()  # the boxes of a value such as a log, or the one that colors a message or a decision
     cuts: frozenset[tuple[Address, Address]] = frozenset()  # for a cut: all links that are down after it
     note: int = 0  # the number of the author's note on it
     other_lines: tuple[str, ...] = ()  # further ways in which a pattern may spell the `line`
     serial: int = 0  # of a message's envelope
-    value: object = None  # what is decided or written
+    value: object = None  # what is sent, decided or written, or the timer that has run out
+    among: tuple[Address, ...] = ()  # for a mark without a lane: the nodes of which it is true together
     has_lost_race: bool = False  # an equal message of another node has arrived before it, and only that got a reply
 
     @property
@@ -199,9 +200,8 @@ def message_event(sent_step: int, sender: Address, send: Send, ended_step: int, 
         line += f" ({fate})"
     # A routine event is left out of the picture unless the author asks for it.
     routine = fate == "flying" or is_heartbeat(send.message)
-    return StillEvent(
-        "message", sent_step, sender, line, text, routine=routine, to=send.to, ended=ended_step, fate=fate
-    )
+    event = StillEvent("message", sent_step, sender, line, text, routine=routine, value=send.message)
+    return event._replace(to=send.to, ended=ended_step, fate=fate)
 
 
 def events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator[StillEvent]:
@@ -215,7 +215,8 @@ def events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator
         yield StillEvent("decision", step_number, node, f"{node} decides {text}", text, value=value)
     for answer in after.answers[len(before.answers) :]:
         text = _label(answer.message)
-        yield StillEvent("answer", step_number, answer.sender, f"{answer.sender} answers {text}", text)
+        line = f"{answer.sender} answers {text}"
+        yield StillEvent("answer", step_number, answer.sender, line, text, value=answer.message)
     cuts_before = frozenset(link for link, _ in before.network.cuts)
     cuts = frozenset(link for link, _ in after.network.cuts)
     if cuts != cuts_before:
@@ -228,12 +229,12 @@ def _events_of_choice(step_number: int, step: WorldStep) -> Iterator[StillEvent]
     node = choice.actor or ""
     if isinstance(choice, Submit):
         request = _label(choice.request)
-        yield StillEvent("request", step_number, node, f"{node} is asked {request}", request)
+        yield StillEvent("request", step_number, node, f"{node} is asked {request}", request, value=choice.request)
     elif isinstance(choice, Fire):
         line = f"{node} timeout {_label(choice.timer)}"
         # A routine event is hidden by default. That includes a timeout whose rule has asked for no effect.
         routine = is_heartbeat(choice.timer) or not step.asked
-        yield StillEvent("timeout", step_number, node, line, tr("timeout"), routine=routine)
+        yield StillEvent("timeout", step_number, node, line, tr("timeout"), routine=routine, value=choice.timer)
     elif isinstance(choice, Wipe):
         yield StillEvent("fault", step_number, node, f"{node} loses its disk", tr("disk lost"))
     elif isinstance(choice, Reset):

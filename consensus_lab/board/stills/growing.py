@@ -1,37 +1,51 @@
 """A still that grows by one round at a time, as a teacher steps through a run. This module chooses its content.
 
-What is drawn depends on who has chosen:
+The diagram says what the board says. Each round has every message and every outcome that the board shows in it. It
+also has the other messages of the round, with these exceptions:
 
-- While a story follows its script, its author's plan selects and words the events. Crashes and cuts are added even if
-  the plan has no lane for them, or covers only another part of the run.
-- Any other run shows all but heartbeats and repetitions. Disk writes are left out, too, unless a node crashes.
-- With details, everything is drawn.
+- Heartbeats, repetitions and most disk writes are left to the details, which draw everything.
+- If a round has too many messages, one line says what it holds besides those of the board.
+- A board may list `passing` messages, such as the votes with which ZAB elects a leader. They get an arrow only while
+  the board draws them, and are summed up in one line afterward.
 
-A round of which nothing is selected gets its headline instead, so the diagram never passes over a round in silence.
+An author's plan was made for a small, finished figure. So it chooses only the order of the lanes and their titles.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import re
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from statistics import mean
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.scenes.arrows import AND_OTHERS
+from consensus_lab.board.slide import Arrow
+from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, lanes_with_nouns
 from consensus_lab.board.stills.events import StillEvent, rank_of
+from consensus_lab.board.stills.outcomes import compared_numbers, for_all_of, outcomes_of
 from consensus_lab.board.stills.rounds import RoundEvents
-from consensus_lab.kernel import Address
-from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.picture import PENCIL
-from consensus_lab.scenarios.narration import NO_MESSAGE, Fold
+from consensus_lab.board.style import role_of
+from consensus_lab.board.text import name_in
+from consensus_lab.kernel import CLIENT, Address, Cast
+from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.presentation.facts import SENTENCE_END
+from consensus_lab.presentation.picture import Chip
 
+MOST_ROWS = 7
+"""If the messages of a round would take more rows than this, only those of the board are drawn."""
+MOST_ROWS_IN_A_FOLD = 4
+"""The same for a round into which an author has folded many steps, because they are of little interest."""
+MOST_ADDED_ROWS = 2
+"""For the messages in flight that the board does not draw."""
+MOST_NOTICES = 2
+MOST_NAMED = 5
+"""The line for the messages that are not drawn names at most this many of their classes."""
 FAULTS = ("down", "cut")
-ROUNDS_IN_SIGHT = 20
-"""About as many rounds as a terminal has room for."""
-MOST_FOLDED_MESSAGES = 16
-"""If an author has folded more messages than this into one round, their sentence stands for them.
-
-The limit is half as high if the author has asked the board to draw none of them.
-"""
+MESSAGES = ("message", "request", "answer")
 
 
 class Section(NamedTuple):
@@ -40,6 +54,7 @@ class Section(NamedTuple):
     events: list[StillEvent]
     summary: str = ""  # stands for the events that are left out
     is_exchange: bool = False  # many messages cross, so they are drawn in the order in which they were sent
+    topic: str = ""  # what the summary is about, if one line may stand for several rounds in a row with this topic
 
 
 class GrowingStill:
@@ -50,113 +65,243 @@ class GrowingStill:
     ) -> None:
         self.deck = deck
         self.events = RoundEvents(deck)
-        self.planned = planned if follows_script and not details else None
+        self.details = details
         self._follows_script = follows_script
-        self._details = details
-        self._sections: dict[tuple[int, bool], Section] = {}
-
-        roles = lanes_with_nouns(deck.start.cast, StillPlan())
-        self.lanes: Mapping[Address, str] = roles  # with the words below their names
-        if self.planned:
-            self.lanes = self.planned.lanes
-        elif planned and planned.lanes.keys() == roles.keys():  # The lanes keep their places when the plan ends.
-            self.lanes = {node: roles[node] for node in planned.lanes}
-        self.without_lane = [node for node in roles if node not in self.lanes]
+        self._planned = planned
+        self._events_by_round: dict[int, list[StillEvent]] = {}
+        self._sections: dict[tuple[int, bool, frozenset[Address]], Section] = {}
+        self.lanes = _lanes_in_order(deck.start.cast, list(planned.lanes) if planned else [])
 
     def is_of(self, deck: Deck, follows_script: bool, details: bool) -> bool:
         """Whether it was made with these arguments."""
-        return deck is self.deck and (follows_script, details) == (self._follows_script, self._details)
+        return deck is self.deck and (follows_script, details) == (self._follows_script, self.details)
 
-    def has_notes(self, at: int) -> bool:
-        """The author's notes comment on the whole run, and may tell what comes later. So they wait for its end."""
-        return self.planned is not None and bool(self.planned.notes) and at == self.deck.last
+    def titles(self, at: int) -> list[Mapping[Address, str]]:
+        """The words below the names of the nodes: the author's, as far as there are any, and then the roles.
 
-    def has_nouns(self, at: int) -> bool:
-        """An author's word for a node, such as "new leader", need not be true before the plan's first event."""
-        return self.planned is None or self.planned.steps.start <= self.deck.cursor_of(at) + 1
+        A title such as "new leader" need not be true before the plan's first event, or once a viewer leaves the script.
+        """
+        roles = lanes_with_nouns(self.deck.start.cast, StillPlan())
+        if self._planned and self._follows_script and self._planned.steps.start <= self.deck.cursor_of(at) + 1:
+            return [self._planned.lanes, roles]
+        return [roles]
 
-    def explanations(self, at: int) -> list[str]:
-        """What a reader must know about the signs in the diagram, and about what its author has left out."""
-        planned = self.planned
-        texts = [f"[ ] {chip.text}" for chip in planned.legend if chip.look == "solid"] if planned else []
-        # The board uses the same sign for a record that is still being written, so explain it while it may be in sight.
-        recent = range(max(at - ROUNDS_IN_SIGHT, 0), at + 1)
-        has_write = any(event.kind == "write" for round_ in recent for event in self.section(round_).events)
-        if has_write and not self.has_notes(at):
-            texts.append(f"{PENCIL} {tr('saved to disk')}")
-        if self.without_lane:
-            texts.append(tr("Not drawn: {nodes}. Press d to see everything.", nodes=tr(", ").join(self.without_lane)))
-        elif planned and planned.unseen:
-            texts.append(tr("Some messages are left out. Press d to see everything."))
-        return texts
-
-    def section(self, at: int) -> Section:
-        """What a round adds to the diagram."""
+    def section(self, at: int, current: int) -> Section:
+        """What the round `at` adds to the diagram, while the viewer is at the round `current`."""
         self.events.catch_up()
-        key = (at, self.events.has_crash)
+        crashed = self.events.crashed_by(current)
+        key = (at, at == current, crashed)
         if key not in self._sections:
-            section = self._planned_section(at, self.planned) if self.planned else self._unplanned_section(at)
-            if at > 0 and not section.events:
-                section = Section([], self.deck.headline(at))
+            section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
+            if at == current:
+                section = self._with_compared_numbers(section, at)
+            if at > 0 and not (section.events or section.summary):
+                section = self._without_events(at, at == current)
             self._sections[key] = section
         return self._sections[key]
 
-    def _planned_section(self, at: int, planned: Still) -> Section:
-        chosen = []
-        for event in planned.events:
-            is_in_round = self.events.round_of.get(event.last_step) == at
-            is_old_fault = event.kind in FAULTS and event.step not in planned.steps
-            # The banner below the diagram reports a violation.
-            if is_in_round and not is_old_fault and event.fate != "flying" and event.kind != "violation":
-                # In text, a row of boxes needs its name to be recognized as a log.
-                text = f"{translated(event.name)}: {event.text}" if event.chips else event.text
-                chosen.append(event._replace(text=text))
-        omitted = []
-        for event in self.events.of_round(at):
-            if event.last_step not in planned.steps or event.lane in self.without_lane:
-                omitted.append(event)
-        faults = [event for event in omitted if event.kind in FAULTS]
-        is_covered = any(event.step in planned.steps for event in chosen)
-        needs_summary = not is_covered and any(event.kind == "message" and event.fate != "lost" for event in omitted)
-        return Section(sorted([*chosen, *faults], key=rank_of), self.deck.headline(at) if needs_summary else "")
+    def _without_events(self, at: int, is_current: bool) -> Section:
+        """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""
+        if not is_current and self._passing(self._all_events(at), at):
+            return Section([])
+        headline = self.deck.headline(at)
+        return Section([], headline, topic=headline)
 
-    def _unplanned_section(self, at: int) -> Section:
-        all_events = [event for event in self.events.of_round(at) if not event.to or event.to in self.lanes]
-        if self._details:
-            return Section(all_events)
-        events = [event for event in all_events if self._is_drawn_by_default(event)]
-        round_ = self.deck.rounds[at]
-        fold = self.deck.telling.folds.get(min(round_.numbers, default=0), Fold())
-        most_messages = MOST_FOLDED_MESSAGES // 2 if fold.drawn == NO_MESSAGE else MOST_FOLDED_MESSAGES
-        if round_.opener != "fold" or sum(event.kind == "message" for event in events) <= most_messages:
-            if _is_exchange(events):
-                summary = tr("These messages cross. Press d for their order of arrival.")
-                return Section(events, summary, is_exchange=True)
-            return Section(events)
-        last_decisions = {event.lane: event for event in events if event.kind == "decision"}
-        kept = [event for event in events if event.kind in FAULTS or event is last_decisions.get(event.lane)]
-        return Section(kept, self.deck.headline(at))
-
-    def _is_drawn_by_default(self, event: StillEvent) -> bool:
-        return self.events.has_crash if event.kind == "write" else not event.routine
+    def _with_compared_numbers(self, section: Section, at: int) -> Section:
+        drawn = [*section.events, *self.in_flight(at)]
+        others = [event for event in self._all_events(at) if event.to]
+        above = self.section(at - 1, current=at).events if at > 0 else []
+        added = compared_numbers(self.deck, at, drawn, others, above)
+        return section._replace(events=sorted([*section.events, *added], key=rank_of))
 
     def in_flight(self, at: int) -> list[StillEvent]:
-        """The messages to draw as in flight after a round. Nothing about them tells how they will end."""
+        """The messages to draw in flight after a round. Nothing about them tells how they will end.
+
+        These are the ones that the board draws, and on a branch the rest of their waves.
+        """
         self.events.catch_up()
-        flying = self.events.in_flight(at)
-        if self.planned is None:
-            wanted = [event for event in flying if event.to in self.lanes and (self._details or not event.routine)]
-            # A node that gets no answer repeats its message. One arrow stands for all those copies.
-            return list({(event.lane, event.to, event.text): event for event in wanted}.values())
-        labels = {event.serial: event.text for event in self.planned.events if event.serial}
-        # If only those copies of a broadcast were drawn that the author shows later, they would betray their fate.
-        broadcasts = {(event.step, event.text): labels[event.serial] for event in flying if event.serial in labels}
+        flying = [self._worded(event, at) for event in self.events.in_flight(at)]
+        drawn = self._on_the_board(flying[::-1], at)  # The board draws the oldest message on a link.
+        if self.deck.rounds[at].on_branch and not self.events.is_recording:
+            of_board = [*drawn, *self._on_the_board(self._all_events(at), at)]
+            passing = self._passing(flying, at)
+            drawn += _rest_of_waves(of_board, [event for event in flying if event not in passing])
+        return [event for event in flying if event in drawn]
+
+    def others_in_flight(self, at: int) -> list[StillEvent]:
+        """The other messages in flight, which only the details draw. One arrow stands for all copies of a message."""
+        shown = {_route_of(event) for event in self.in_flight(at)}
+        flying = [self._worded(event, at) for event in self.events.in_flight(at)]
+        return list({_route_of(event): event for event in flying if _route_of(event) not in shown}.values())
+
+    def _all_events(self, at: int) -> list[StillEvent]:
+        """The events of a round, in which the board's outcomes replace the decisions of their nodes."""
+        if at not in self._events_by_round:
+            outcomes = outcomes_of(self.deck, at)
+            with_outcome = {outcome.lane for outcome in outcomes if outcome.chips[0].look != "gone"}
+            events = [self._worded(event, at) for event in self.events.of_round(at)]
+            events = [event for event in events if event.kind != "decision" or event.lane not in with_outcome]
+            self._events_by_round[at] = sorted([*events, *outcomes], key=rank_of)
+        return self._events_by_round[at]
+
+    def _worded(self, event: StillEvent, at: int) -> StillEvent:
+        """Give an event the board's colors, and leave out the words that the board implies."""
+        scene = self.deck.scene(at)
+        text = event.text
+        if event.kind in MESSAGES and not self.details and answer_of(event.value, "on_arrow") is None:
+            short_name = answer_of(event.value, "name_on_arrow")
+            text = text.replace(with_field_names(event.value), str(short_name)) if short_name else text
+        for word in () if self.details else scene.board.implied_words:
+            text = re.sub(rf" {re.escape(word)}\b", "", text)
+        if event.kind in MESSAGES and event.value is not None:
+            token = token_of(event.value, name_in(text), text)
+            return event._replace(text=text, chips=(Chip(text, token.tone),))
+        if event.kind != "decision" or not event.chips:
+            return event._replace(text=text)
+        badge = scene.board.badges.get(event.lane, Chip())
+        if isinstance(event.value, str) and badge.text.endswith(f" {event.value}"):  # such as "learned red"
+            text = badge.text
+        return event._replace(text=text, chips=(event.chips[0]._replace(text=text),))
+
+    def _selection(self, at: int, is_current: bool, crashed: Collection[Address]) -> Section:
+        """The events of a round without its details, and the line that says what else it holds."""
+        all_events = self._all_events(at)
+        board = self.deck.scene(at).board
+        of_board = self._on_the_board(all_events, at)
+        passing = self._passing(all_events, at)
+        if not is_current:
+            of_board = [event for event in of_board if event not in passing]
+        writers = {*crashed, *(card.name for card in self.deck.scene(at).cards if card.has_event("write"))}
+
+        def is_wanted(event: StillEvent) -> bool:
+            if event.kind == "write":  # What a node has on its disk matters once it has crashed.
+                return event.lane in writers
+            is_left_out_by_board = bool(event.to) and board.on_arrows.get(type(event.value).__name__) == ""
+            return event in of_board or not (event.routine or event in passing or is_left_out_by_board)
+
+        events = _with_notices_joined([event for event in all_events if is_wanted(event)])
+        is_fold = self.deck.rounds[at].opener == "fold"
+        most_rows = MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS
+        if _rows_for(events) > most_rows or self._has_hidden_group_work(events, at):
+            kept = [event for event in events if event in of_board or _outlasts_a_fold(event, events)]
+            folded = [event for event in events if event.to and event not in kept]
+            if folded:
+                summary = self._what_is_folded(at, folded, has_sentence=is_fold and not is_current)
+                return Section(_in_waves(kept), summary, is_exchange=_is_exchange(kept))
+        summed_up = [event for event in passing if event not in events and not event.routine]
+        topics = dict.fromkeys(board.passing[type(event.value).__name__] for event in summed_up)
+        topic = tr(", ").join(filter(None, topics))
+        summary = topic
+        if topic and not is_current and is_fold:
+            summary = self.deck.headline(at)
+        elif topic and not is_current and any(event.kind == "decision" for event in summed_up):
+            summary = SENTENCE_END.split(self.deck.headline(at))[0]  # It has the result.
+        return Section(events, summary, is_exchange=_is_exchange(events), topic="" if is_fold else topic)
+
+    def _passing(self, events: Sequence[StillEvent], at: int) -> list[StillEvent]:
+        names = self.deck.scene(at).board.passing
+        return [event for event in events if type(event.value).__name__ in names]
+
+    def _has_hidden_group_work(self, events: Sequence[StillEvent], at: int) -> bool:
+        """Whether the servers of a group talk to each other, while the board draws that group as one node."""
+        group_of = self.deck.start.cast.group_of
+        groups = {card.name for card in self.deck.scene(at).cards} & self.deck.start.cast.groups.keys()
+        return any(group_of(event.lane) in groups and group_of(event.lane) == group_of(event.to) for event in events)
+
+    def _what_is_folded(self, at: int, messages: Sequence[StillEvent], has_sentence: bool) -> str:
+        if has_sentence:  # That of the current round stands below the diagram anyway.
+            return self.deck.headline(at)
+        names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
+        if len(messages) == 1:
+            return tr("1 more message: {names}", names=names[0])
+        listed = tr(", ").join(names if len(names) <= MOST_NAMED else [*names[:MOST_NAMED], "…"])
+        return tr("{count} more messages: {names}", count=len(messages), names=listed)
+
+    def _on_the_board(self, events: Sequence[StillEvent], at: int) -> list[StillEvent]:
+        """Those of these events for which the board has an arrow. If several fit one arrow, it stands for the last."""
         chosen = []
-        for event in flying:
-            label = labels.get(event.serial) or broadcasts.get((event.step, event.text))
-            if label and event.lane in self.lanes and event.to in self.lanes:
-                chosen.append(event._replace(text=label))
-        return chosen
+        for arrow in self.deck.scene(at).arrows:
+            fitting = [event for event in events if _is_drawn_as(event, arrow, self.deck.start.cast)]
+            with_its_label = [event for event in fitting if event.text == arrow.label.removesuffix(AND_OTHERS)]
+            chosen += sorted(with_its_label or fitting, key=lambda event: event.ended)[-1:]
+        return [event for event in events if event in chosen]
+
+
+def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
+    return event.lane, event.to, event.text
+
+
+def _rest_of_waves(drawn: Sequence[StillEvent], flying: Sequence[StillEvent]) -> list[StillEvent]:
+    """The messages that complete a broadcast or a wave of answers, of which a part would look like the whole.
+
+    There are none if they would crowd the picture.
+    """
+    routes = {_route_of(event) for event in drawn}
+    hubs = {(end, event.text) for event in drawn for end in (event.lane, event.to)}
+    rest = {}
+    for event in flying:
+        is_in_wave = (event.lane, event.text) in hubs or (event.to, event.text) in hubs
+        if is_in_wave and _route_of(event) not in routes:
+            rest[_route_of(event)] = event
+    return list(rest.values()) if _rows_for(list(rest.values())) <= MOST_ADDED_ROWS else []
+
+
+def _is_drawn_as(event: StillEvent, arrow: Arrow, cast: Cast) -> bool:
+    """Whether an arrow of the board can stand for this event. Its ends may be groups of nodes."""
+    if type(event.value) is not arrow.kind or event.kind not in MESSAGES:
+        return False
+    sender = CLIENT if event.kind == "request" else event.lane
+    to = {"request": event.lane, "answer": CLIENT}.get(event.kind, event.to)
+    has_ends = arrow.sender in (sender, cast.group_of(sender)) and arrow.to in (to, cast.group_of(to))
+    return has_ends and (event.fate == arrow.fate or {event.fate, arrow.fate} == {"flying", "held"})
+
+
+def _rows_for(events: Sequence[StillEvent]) -> int:
+    """About as many rows as the messages among these events take. Equal ones that share an end also share a row."""
+    alike: defaultdict[tuple[str, str], list[StillEvent]] = defaultdict(list)
+    for event in events:
+        if event.to:
+            alike[event.text, event.fate].append(event)
+    rows = 0
+    for messages in alike.values():
+        fans = min(len({event.lane for event in messages}), len({event.to for event in messages}))
+        repeats = max(Counter((event.lane, event.to) for event in messages).values())
+        rows += fans * repeats
+    return rows
+
+
+def _with_notices_joined(events: Sequence[StillEvent]) -> list[StillEvent]:
+    """If many nodes notice the same fault, such as a broken link, one mark names them all."""
+    joined = []
+    for event in events:
+        alike = [other for other in events if other.kind == "fault" and other.text == event.text]
+        if len(alike) <= MOST_NOTICES:
+            joined.append(event)
+        elif event is alike[0]:
+            joined.append(for_all_of(sorted({other.lane for other in alike}), event))
+    return joined
+
+
+def _in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
+    """Let equal messages travel together, as they do on the board, unless a fault happens between them."""
+    faults = [event.step for event in events if event.kind in FAULTS]
+    firsts: dict[tuple[str, str], StillEvent] = {}
+    together = []
+    for event in sorted(events, key=lambda event: event.last_step):
+        if event.to:
+            first = firsts.setdefault((event.text, event.fate), event)
+            if not any(min(first.step, event.step) < fault <= event.ended for fault in faults):
+                event = event._replace(step=first.step, ended=first.ended, has_lost_race=False)
+        together.append(event)
+    return sorted(together, key=rank_of)
+
+
+def _outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent]) -> bool:
+    """Whether an event is drawn even in a crowded round: a fault, an outcome, or a node's last decision."""
+    if event.kind in FAULTS or (event.kind == "decision" and event.value is None):
+        return True
+    decisions = [other for other in events if other.kind == "decision" and other.lane == event.lane]
+    return event in decisions[-1:]
 
 
 def _is_exchange(events: list[StillEvent]) -> bool:
@@ -167,3 +312,19 @@ def _is_exchange(events: list[StillEvent]) -> bool:
     links = {(event.lane, event.to) for event in events}
     has_hub = any(all(node in link for link in links) for node in talkers)
     return len(talkers) > 2 and len(events) >= 2 * len(talkers) and not has_hub
+
+
+def _lanes_in_order(cast: Cast, planned: Sequence[Address]) -> list[Address]:
+    """All nodes, in the author's order. If the plan lacks a node, all nodes of that role stand together."""
+
+    def kind_of(node: Address) -> tuple[str, Address]:
+        return role_of(cast.processes[node]), cast.group_of(node) if cast.group_of(node) != node else ""
+
+    def place_of(node: Address) -> tuple[float, bool]:
+        alike = [other for other in cast.addresses if kind_of(other) == kind_of(node)]
+        places = [planned.index(other) for other in alike if other in planned]
+        if len(places) == len(alike):
+            return planned.index(node), True
+        return mean(places) if places else len(planned), False
+
+    return sorted(cast.addresses, key=place_of)

@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator
+from dataclasses import is_dataclass
 
 from consensus_lab.board.branch_rounds import LONGEST
 from consensus_lab.board.deck import Deck, shows_real_servers
-from consensus_lab.board.speech import answer_of
+from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
 from consensus_lab.board.stills.events import (
     Fate,
@@ -22,13 +23,18 @@ from consensus_lab.board.stills.events import (
 )
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Address, Disconnected, Send
+from consensus_lab.kernel.state import is_users_class
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
-from consensus_lab.presentation.picture import QUIET
+from consensus_lab.presentation.picture import QUIET, Chip, tone_of
 from consensus_lab.sim import Deliver, Drop, World
 from consensus_lab.sim.moves import Recorded
 from consensus_lab.sim.network import Envelope
+
+RECENT_DECISIONS = 50
+"""A decision that repeats one of the latest so many, as after a restart, is routine."""
 
 
 class RoundEvents:
@@ -37,7 +43,7 @@ class RoundEvents:
     def __init__(self, deck: Deck) -> None:
         self._deck = deck
         self.round_of = {0: 0}  # by step
-        self.has_crash = False
+        self._first_crashes: dict[Address, int] = {}  # the round of each
         self.is_recording = shows_real_servers(deck.start)
         self._phase = style_of(deck.start.cast).phase
         self._last_read = 0
@@ -50,9 +56,14 @@ class RoundEvents:
             for index in deck.rounds[at].numbers:
                 self.round_of[index + 1] = at
                 step = deck.steps[index]
-                if step.choice.fault and not all(machine.up for machine in step.world.machines.values()):
-                    self.has_crash = True
+                for node, machine in step.world.machines.items() if step.choice.fault else ():
+                    if not machine.up:
+                        self._first_crashes.setdefault(node, at)
         self._last_read = deck.last
+
+    def crashed_by(self, at: int) -> frozenset[Address]:
+        """The nodes that have crashed in this round or an earlier one."""
+        return frozenset(node for node, first in self._first_crashes.items() if first <= at)
 
     def world_after(self, step_number: int) -> World:
         return self._deck.steps[step_number - 1].world if step_number else self._deck.start
@@ -67,11 +78,24 @@ class RoundEvents:
             is_repetition = index in round_.routine or round_.opener == "idle"
             for event in (*self._marks(index + 1), *self._ended_messages(index + 1)):
                 can_repeat = event.kind in ("message", "timeout")
-                if event.line and (not event.to or event.to != event.lane):
+                if event.to and self._is_aside(event, at):
+                    event = event._replace(routine=True)
+                if event.line:
                     events.append(event._replace(routine=True) if is_repetition and can_repeat else event)
         events = sorted(self._with_races(events), key=rank_of)
         is_only_cuts = all(event.kind == "cut" and event.on for event in events)
         return with_fewer_cuts(events) if is_only_cuts else events
+
+    def _is_aside(self, message: StillEvent, at: int) -> bool:
+        """Whether a message is a quiet one to its own sender, or an old one that ends unmentioned and in vain."""
+        if message.to == message.lane:
+            return self._phase(message.value) == QUIET
+        round_ = self._deck.rounds[at]
+        is_old = self.round_of[message.step] < at - 1
+        is_mentioned = round_.opener != "fold" and message.ended - 1 in round_.shown
+        step = self._deck.steps[message.ended - 1]
+        has_effect = message.fate != "lost" and bool(step.asked)
+        return is_old and not is_mentioned and not has_effect and isinstance(step.choice, Deliver | Drop)
 
     def _with_races(self, events: list[StillEvent]) -> Iterator[StillEvent]:
         """Mark the messages that must not share an arrow with an earlier one, because their order has mattered."""
@@ -88,16 +112,23 @@ class RoundEvents:
         """The events of a step on single lanes, in words that need no author to explain them."""
         step = self._deck.steps[step_number - 1]
         cast = step.world.cast
-        for event in events_of_step(step_number, self.world_after(step_number - 1), step):
+        before = self.world_after(step_number - 1)
+        for event in events_of_step(step_number, before, step):
             if event.kind == "timeout" and isinstance(step.choice, Recorded):
                 continue  # A real server's report only arrives like a timer.
-            text = event.text
             if event.kind == "cut":
                 sides = " | ".join(" ".join(side) for side in split_of(cast.addresses, event.cuts))
-                text = text_of_cuts(event.cuts, cast.addresses) + (f": {sides}" if sides else "")
+                yield event._replace(text=text_of_cuts(event.cuts, cast.addresses) + (f": {sides}" if sides else ""))
+            elif event.kind == "timeout" and is_users_class(type(event.value)):
+                yield event._replace(text=with_field_names(event.value))
             elif event.kind == "decision" and event.lane not in cast.clients:  # A client only gets a result.
-                text = tr("decides {value}", value=text)
-            yield event._replace(text=str(answer_of(event.value, "on_lane") or text))
+                earlier = before.decisions[-RECENT_DECISIONS:]
+                decision = _as_decision(event)
+                yield decision._replace(routine=True) if (event.lane, event.value) in earlier else decision
+            elif event.kind in ("decision", "write"):
+                yield event._replace(text=str(answer_of(event.value, "on_lane") or event.text))
+            else:
+                yield event
 
     def _ended_messages(self, step_number: int) -> Iterator[StillEvent]:
         before = self.world_after(step_number - 1)
@@ -151,6 +182,23 @@ class RoundEvents:
         if not envelope.serial:  # A recording has this message's arrival, but not its departure.
             sent = ended - 1
         event = message_event(sent, envelope.sender, Send(envelope.to, envelope.message), ended, fate)
-        if envelope.copy:
+        if isinstance(envelope.message, Disconnected):
+            event = event._replace(text=tr("link to {node} broke", node=envelope.sender))
+        elif envelope.copy:
             event = event._replace(text=f"{tr('duplicate')}: {event.text}")
         return event._replace(serial=envelope.serial, routine=is_heartbeat(envelope.message))
+
+
+def _as_decision(event: StillEvent) -> StillEvent:
+    """A decision in its own words, or else as a solid box. One that only an upper layer understands is routine."""
+    value = event.value
+    own_words = answer_of(value, "on_lane")
+    if own_words:
+        return event._replace(text=str(own_words))
+    token = token_of(value, event.text, event.text)
+    if token.look == "solid":
+        return event._replace(text=token.text, chips=(token,))
+    text = tr("decides {value}", value=event.text)
+    if is_dataclass(value) and not is_users_class(type(value)):
+        return event._replace(text=text, routine=True)
+    return event._replace(text=text, chips=(Chip(text, tone_of(event.text), "solid"),))

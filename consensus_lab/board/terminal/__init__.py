@@ -117,8 +117,6 @@ def draw_diagram(
     canvas, inner = _titled_canvas(slide, width, height, status, count)
     top = len(canvas.rows)
 
-    if diagram.still.has_notes(slide.at):  # They take the place of the narration.
-        slide = slide._replace(narration="")
     has_narration = slide.scene.details or height >= NARRATION_FROM
     words = _words(slide, min(inner.width, WIDEST_TEXT), has_narration, has_spare_rows=True)
     if foot.replaces_words:

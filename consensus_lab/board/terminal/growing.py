@@ -1,33 +1,42 @@
 """A window on a growing still. The heads of the lanes stay at its top, and the rounds scroll below them.
 
-Each round has its own rows, which no later round changes. So only the rounds in sight need to be laid out, from the
-current one upward. The messages that are still in flight come last.
+Only the rounds in sight are laid out, from the current one upward. The messages that are still in flight come last.
 """
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Sequence
 
+from consensus_lab.board.legend import FLAT
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
-from consensus_lab.board.stills.growing import GrowingStill
+from consensus_lab.board.stills.growing import GrowingStill, Section
+from consensus_lab.board.stills.outcomes import LONGEST_MEANING, meaning_of_solid_boxes
 from consensus_lab.board.terminal.canvas import Canvas, Line, Spot
+from consensus_lab.board.terminal.fans import LOOP
 from consensus_lab.board.terminal.remarks import alarm_lines, paragraph
-from consensus_lab.board.terminal.sequence import BRIGHT, PALE, Lanes, Part, Status, Stroke, strokes_of
-from consensus_lab.board.terminal.still import note_lines
+from consensus_lab.board.terminal.sequence import BRIGHT, PALE, Lanes, Status, Stroke, strokes_of
 from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.sim import World
 
 GUTTER = 5
 """The columns at the left for the numbers of the rounds."""
+CURRENT = "▍"
+"""Marks the rows of the current round."""
+NARROWEST_PITCH = 14
+"""The names of the phases get a column of their own only if the lanes then stay this far apart."""
 FEWEST_ROWS = 4
 MOST_ROWS_IN_FLIGHT = 3
+"""The details add at most this many rows to the messages in flight that the board draws."""
+MOST_ROUNDS_IN_A_LINE = 20
 LONG_AGO = 12
-"""A message that has been in flight for more rounds than this is overdue, whatever its sender has done since."""
+"""A message that has been in flight for more rounds than this is late, whatever its sender has done since."""
 
 
 class GrowingDiagram:
@@ -35,7 +44,7 @@ class GrowingDiagram:
 
     def __init__(self, still: GrowingStill) -> None:
         self.still = still
-        self.scrolled = 0  # in rows: negative toward earlier rounds, and positive toward the notes
+        self.scrolled = 0  # in rows; it is negative toward earlier rounds
         self._at = 0
 
     def draw(self, slide: Slide, width: int, height: int) -> Canvas:
@@ -47,22 +56,25 @@ class GrowingDiagram:
         canvas = painter.heads()
         remarks = painter.remarks()
         room = max(height - len(canvas.rows) - len(remarks), FEWEST_ROWS)
+        rows = painter.last_rows(at_least=room + 1 - min(self.scrolled, 0))
+        key = painter.key([row for row, _ in rows[-room + min(self.scrolled, 0) :]])
+        if room - len(key) >= FEWEST_ROWS:
+            remarks = [*key, *remarks]
+            room -= len(key)
         bottom = len(canvas.rows) + room
 
-        rows = painter.last_rows(at_least=room + 1 - min(self.scrolled, 0))
-        notes = painter.notes()
-        usual_top = max(len(rows) + min(len(notes), 1) - room, 0)  # One row tells that there are notes.
-        rows += notes
-        top = max(min(usual_top + self.scrolled, len(rows) - room), 0)
+        lowest_top = max(len(rows) - room, 0)
+        usual_top = min(lowest_top, _top_that_shows_the_round([row for row, _ in rows], room))
+        top = max(min(usual_top + self.scrolled, lowest_top), 0)
         self.scrolled = top - usual_top
         visible = rows[top : top + room]
         if top > 0:
-            visible[0] = painter.hint(tr("↑ earlier events"))
-        if top + room < len(rows):
-            visible[-1] = painter.hint(tr("↓ notes") if self.scrolled >= 0 else tr("↓ later events"))
-        canvas.rows += visible
+            visible[0] = (painter.hint(tr("↑ earlier events")), "")
+        if top < lowest_top:
+            visible[-1] = (painter.hint(tr("↓ later events")), "")
+        painter.add_rows(canvas, visible)
 
-        while len(canvas.rows) < bottom - 1 and not notes:
+        while len(canvas.rows) < bottom - 1:
             painter.lanes.add_empty_row(canvas, painter.statuses)
         canvas.row(bottom - 1)
         for y, line in enumerate(remarks, bottom):
@@ -77,7 +89,12 @@ class _Painter:
         self._still = still
         self._slide = slide
         self._width = width
-        self.lanes = Lanes(list(still.lanes), GUTTER, width - 1)
+        phases = still.deck.scene(slide.at, details=True).board.phases
+        self._indent = max(width_of(_heading(name)) + 1 for name in phases.names) if phases else 0
+        self.lanes = Lanes(still.lanes, self._indent + GUTTER, width - 1)
+        if self.lanes.pitch < NARROWEST_PITCH:
+            self._indent = 0
+            self.lanes = Lanes(still.lanes, GUTTER, width - 1)
         self.statuses = _statuses_in(still.deck.world(slide.at))
 
     def _canvas(self) -> Canvas:
@@ -85,11 +102,14 @@ class _Painter:
         canvas.failure = self._slide.frame.failure
         return canvas
 
+    def _section(self, at: int) -> Section:
+        return self._still.section(at, current=self._slide.at)
+
     def heads(self) -> Canvas:
-        """The names of the nodes. Their roles get a second row, unless all are the same."""
+        """The names of the nodes. Their titles get a second row, unless all are the same."""
         canvas = self._canvas()
-        nouns = self._still.lanes
-        has_second_row = len(set(nouns.values())) > 1
+        titles = {node: self._title_of(node) for node in self.lanes.xs}
+        has_second_row = len(set(titles.values())) > 1
         canvas.row(int(has_second_row))
         leaders = {card.name for card in self._slide.scene.cards if card.standing.rank == "leader"}
         for node, x in self.lanes.xs.items():
@@ -101,109 +121,171 @@ class _Painter:
             if width_of(name) + 4 < self.lanes.pitch and (status or node in leaders):
                 sign, tone = {"down": ("✗", FAILURE), "paused": ("‖", "amber")}.get(status or "", ("★", "ink"))
                 canvas.put(right + 1, 0, sign, tone, bold=True)
-            noun = nouns[node]
-            if has_second_row and self._still.has_nouns(self._slide.at) and width_of(noun) < self.lanes.pitch:
-                canvas.put(x - width_of(noun) // 2, 1, noun, "grey")
+            if has_second_row:
+                left = min(x - width_of(titles[node]) // 2, self._width - width_of(titles[node]))
+                canvas.words(max(left, 0), 1, titles[node], "grey")
         return canvas
+
+    def _title_of(self, node: Address) -> str:
+        """The first title that has room."""
+        titles = [each[node] for each in self._still.titles(self._slide.at) if node in each]
+        return next((title for title in titles if width_of(title) < self.lanes.pitch), "")
+
+    def key(self, rows: Sequence[Line]) -> list[Line]:
+        """Explain the signs in these rows that don't explain themselves."""
+        signs = {cell.text for row in rows for cell in row}
+        meanings = {PENCIL: tr("saved to disk"), LOOP: tr("a message to itself")}
+        texts = [f"{sign} {meaning}" for sign, meaning in meanings.items() if sign in signs]
+        if any(cell.text == "○" for row in rows if _is_current(row) for cell in row):
+            texts.append(tr("○ left earlier"))
+        solid = meaning_of_solid_boxes(self._slide.scene.board)
+        if FLAT["solid"][0] in signs and width_of(solid) > LONGEST_MEANING:
+            texts.append(f"{'█'.join(FLAT['solid'])} {solid}")
+        return paragraph("   ".join(texts), self._width, "grey")
 
     def remarks(self) -> list[Line]:
         """What stays below the diagram, however far it scrolls."""
         scene = self._slide.scene
-        lines = paragraph("   ".join(self._still.explanations(self._slide.at)), self._width, "grey")
-        if scene.bubble and scene.bubble.is_thought and not self._still.has_notes(self._slide.at):
+        lines = []
+        if scene.bubble and scene.bubble.is_thought:
             thought = tr("{node} thinks: {text}", node=scene.bubble.speaker, text=scene.bubble.text)
             lines += paragraph(thought, self._width, "ink", bold=True)
-        lines += paragraph(cuts_in_words(scene), self._width, FAILURE)
+        if not any(event.cuts for event in self._section(self._slide.at).events):  # or else its row says so
+            lines += paragraph(cuts_in_words(scene), self._width, FAILURE)
         return [*lines, *alarm_lines(scene, self._width)]
 
     def hint(self, text: str) -> Line:
         canvas = self._canvas()
-        canvas.put(GUTTER - 1, 0, shortened(text, self._width - GUTTER), "amber")
+        canvas.put(self.lanes.left - 1, 0, shortened(text, self._width - self.lanes.left), "amber")
         return canvas.rows[0]
 
-    def notes(self) -> list[Line]:
-        canvas = self._canvas()
-        if self._still.planned and self._still.has_notes(self._slide.at):
-            for y, text in enumerate(note_lines(self._still.planned, self._width - GUTTER)):
-                canvas.words(GUTTER - 1, y, text)
-        return canvas.rows
+    def add_rows(self, canvas: Canvas, rows: Sequence[tuple[Line, str]]) -> None:
+        """Add rows at the bottom of a canvas, and name each phase beside the first of its rows."""
+        named = ""
+        for row, phase in rows:
+            canvas.rows.append(row)
+            if phase not in ("", named):
+                canvas.put(1, len(canvas.rows) - 1, _heading(phase), "ink", bold=True)
+                named = phase
 
-    def last_rows(self, at_least: int) -> list[Line]:
-        """The bottom of the diagram, with this many rows or more if it has them."""
-        rows = self._rows_in_flight()
+    def last_rows(self, at_least: int) -> list[tuple[Line, str]]:
+        """The bottom of the diagram, with this many rows or more if it has them. Each row comes with its phase."""
+        rows = [(row, "") for row in self._rows_in_flight()]
         at = self._slide.at
-        while at >= 0 and len(rows) < at_least:
-            rows[:0] = self._rows_of_round(at)
-            at -= 1
+        while at > 0 and len(rows) < at_least:
+            first = self._first_of_line(at)
+            rows[:0] = [(row, self._phase_of(first)) for row in self._rows_of_round(at, first)]
+            at = first - 1
         return rows
 
-    def _rows_of_round(self, at: int) -> list[Line]:
+    def _first_of_line(self, at: int) -> int:
+        """The first of the rounds that share the summary of this one, because they have nothing else."""
+        section = self._section(at)
+        if not section.topic or at == self._slide.at:
+            return at
+        first = at
+        for earlier in range(at - 1, max(at - MOST_ROUNDS_IN_A_LINE, 0), -1):
+            other = self._section(earlier)
+            if other.events or (other.summary and other.topic != section.topic):
+                break
+            if other.summary:
+                first = earlier
+        return first
+
+    def _phase_of(self, at: int) -> str:
+        phases = self._still.deck.scene(at, details=True).board.phases if self._indent else None
+        return phases.names[phases.current] if phases else ""
+
+    def _rows_of_round(self, at: int, first: int) -> list[Line]:
+        """The rows of a round. Its summary also stands for the rounds from `first` on."""
         still = self._still
-        section = still.section(at)
+        section = self._section(at)
         pen = BRIGHT if at == self._slide.at else PALE
         canvas = self._canvas()
-        for y, text in enumerate(wrapped(section.summary, self._width - GUTTER - 4)):
-            canvas.put(GUTTER + 1, y, f"  {text}" if y else f"⋯ {text}", pen.word_tone)
-        events = section.events
-        if not still.has_notes(self._slide.at):
-            events = [event._replace(note=0) for event in events]
+        left = self.lanes.left
+        # A sentence with the result of these rounds says more than their topic.
+        summaries = [self._section(each).summary for each in range(at, first - 1, -1)]
+        summary = next((text for text in summaries if text not in ("", section.topic)), section.summary)
+        for y, text in enumerate(wrapped(summary, self._width - left - 4)):
+            canvas.put(left + 1, y, f"  {text}" if y else f"⋯ {text}", pen.word_tone)
         if section.is_exchange:
-            in_order = sorted(events, key=lambda event: (event.step, event.serial))
+            in_order = sorted(section.events, key=lambda event: (event.step, event.serial))
             strokes = [Stroke((event.step, 0), event) for event in in_order]
         else:
-            strokes = [stroke._replace(part="whole") for stroke in strokes_of(events) if stroke.part != "leaves"]
+            parts = [stroke for stroke in strokes_of(section.events) if stroke.part != "leaves"]
+            strokes = [stroke._replace(part="whole") for stroke in parts]
         # No step is moved across a fault, so the recorded world before the round's first step will do.
         before = still.events.world_after(min(still.deck.rounds[at].numbers, default=0))
-        rows = self._dated_rows(strokes, at, late="earlier" if section.is_exchange else "overdue")
-        self.lanes.draw(canvas, rows, _statuses_in(before), pen)
-        if canvas.rows and at > 0:
-            canvas.put(0, 0, str(at).rjust(GUTTER - 2), "ink" if pen is BRIGHT else "faint", bold=pen.is_bold)
+        self.lanes.draw(canvas, self._dated_rows(strokes, at), _statuses_in(before), pen)
+        if canvas.rows:
+            canvas.put(self._indent, 0, str(first).rjust(GUTTER - 2), pen.word_tone, bold=pen.is_bold)
         if pen is BRIGHT:
             for y in range(len(canvas.rows)):
-                canvas.put(GUTTER - 1, y, "▌", "blue")
+                canvas.put(left - 1, y, CURRENT, "blue")
         return canvas.rows
 
     def _rows_in_flight(self) -> list[Line]:
         slide = self._slide
-        events = self._still.in_flight(slide.at)
-        if slide.question or self._still.events.is_recording:
-            # The board knows which messages would give the answer away, and which ones real servers have lost.
-            links = {(arrow.sender, arrow.to) for arrow in slide.scene.arrows if arrow.fate in ("flying", "held")}
-            events = [event for event in events if (event.lane, event.to) in links]
-        strokes = [Stroke((event.step, 0), event) for event in events]
-        rows = self._dated_rows(strokes, slide.at + 1, late="earlier")
+        still = self._still
+        rows = self._flying_rows(still.in_flight(slide.at))
+        others = []
+        # The board knows which messages would give the answer away, and which ones real servers have lost.
+        if still.details and not slide.question and not still.events.is_recording:
+            others = self._flying_rows(still.others_in_flight(slide.at))
         canvas = self._canvas()
-        self.lanes.draw(canvas, rows[-MOST_ROWS_IN_FLIGHT:], self.statuses, PALE._replace(line_tone="grey"))
-        older_count = sum(map(len, rows[:-MOST_ROWS_IN_FLIGHT]))
+        self.lanes.draw(canvas, [*rows, *others[-MOST_ROWS_IN_FLIGHT:]], self.statuses, PALE)
+        older_count = sum(map(len, others[:-MOST_ROWS_IN_FLIGHT]))
         if older_count:
             text = tr("⋯ and {count} more in flight", count=older_count)
-            canvas.put(GUTTER + 1, len(canvas.rows), shortened(text, self._width - GUTTER - 1), "grey")
+            left = self.lanes.left + 1
+            canvas.put(left, len(canvas.rows), shortened(text, self._width - left), "grey")
         return canvas.rows
 
-    def _dated_rows(self, strokes: Sequence[Stroke], at: int, late: Part) -> list[list[Stroke]]:
-        """The rows for the strokes of a round. A message that lies below a later event of its sender is `late`."""
+    def _flying_rows(self, events: Sequence[StillEvent]) -> list[list[Stroke]]:
+        return self._dated_rows([Stroke((event.step, 0), event) for event in events], self._slide.at + 1)
+
+    def _dated_rows(self, strokes: Sequence[Stroke], at: int) -> list[list[Stroke]]:
+        """The rows for the strokes of a round. A message that lies below a later event of its sender is "earlier"."""
         round_of = self._still.events.round_of
         sending_rounds = [round_of[stroke.event.step] for stroke in strokes if stroke.event.to]
         first_round = max(min(sending_rounds, default=at), at - LONG_AGO)
         latest: dict[Address, int] = {}  # the step of the latest event that is drawn on each lane so far
         for earlier in range(first_round, at):
-            _note_steps(self._still.section(earlier).events, latest)
+            _note_steps(self._section(earlier).events, latest)
         rows = []
         for row in self.lanes.rows_of(strokes, passes_departures=True):
             dated = []
             for stroke in row:
                 event = stroke.event
                 is_late = latest.get(event.lane, 0) > event.step or round_of[event.step] < first_round
-                dated.append(stroke._replace(part=late) if is_late else stroke)
+                dated.append(stroke._replace(part="earlier") if is_late else stroke)
             rows.append(dated)
             _note_steps([stroke.event for stroke in row], latest)
         return rows
+
+
+def _is_current(row: Line) -> bool:
+    return any(cell.text == CURRENT for cell in row)
+
+
+def _top_that_shows_the_round(rows: Sequence[Line], room: int) -> int:
+    """The messages in flight must not push the current round out of sight. If that is too tall, show its end."""
+    current = [y for y, row in enumerate(rows) if _is_current(row)] or [len(rows)]
+    # The first and the last row of the window may be taken by hints.
+    return max(current[0] - 1, current[-1] + 2 - room, 0)
+
+
+def _heading(phase: str) -> str:
+    """The name of a phase in the margin, where the order of the phases needs no numbers."""
+    return re.sub(r"^\d+\. ?", "", phase).upper()
 
 
 def _note_steps(events: Sequence[StillEvent], latest: dict[Address, int]) -> None:
     """Equal messages count from the first of them, so an answer to a quorum is not late for those that come after."""
     steps: defaultdict[tuple[Address, str, str], list[int]] = defaultdict(list)
     for event in events:
+        if event.kind == "value":  # It only reminds the reader of a node's state.
+            continue
         steps[event.lane, event.kind, event.text].append(event.step)
         if event.to and event.fate in ARRIVES:
             steps[event.to, "arrival", event.text].append(event.ended)

@@ -8,31 +8,30 @@ message is drawn in two parts: where it leaves, and where it arrives.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
 from typing import Literal, NamedTuple
 
-from consensus_lab.board.legend import fate_words
-from consensus_lab.board.slide import FAILURE
+from consensus_lab.board.legend import FLAT, fate_words
+from consensus_lab.board.slide import FAILURE, tone_in
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.terminal.canvas import Canvas
+from consensus_lab.board.terminal.fans import FATE_TONES, LOOP, Fan, FanPainter, Pen
 from consensus_lab.board.text import shortened, width_of
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.picture import PENCIL
 
 SIGNS = {"write": PENCIL, "timeout": "◷", "request": "→", "answer": "←", "down": "✗", "fault": "✗", "cut": "✂"}
-TIPS = {"arrived": "▶◀", "refused": "⊘⊘", "lost": "✗✗", "flying": "▷◁", "held": "✂✂"}
-"""For each fate, the tip of an arrow that points to the right, and of one that points to the left."""
-TONES = dict.fromkeys(("down", "fault", "cut", "violation"), FAILURE) | {"span": "amber", "write": "blue"}
-FATE_TONES = {"refused": "amber", "lost": FAILURE, "held": FAILURE}
+TONES = dict.fromkeys(("down", "fault", "cut", "violation"), FAILURE) | {
+    "span": "amber",
+    "timeout": "amber",
+    "write": "blue",
+}
+MARGIN = 6
+"""The least room beside the outermost lanes, for one half of a mark or for a word such as "lost"."""
+WIDEST_PITCH = 34
 
-Part = Literal["whole", "leaves", "arrives", "earlier", "overdue"]
-"""How much of a message a row shows. The last two kinds have left before this row, and have no row for that moment.
-
-Both get a hollow tail, and an "overdue" one also says it in words.
-"""
-Ends = tuple[int, int]
-"""The columns at which an arrow begins and ends."""
+Part = Literal["whole", "leaves", "arrives", "earlier"]
+"""How much of a message a row shows. An "earlier" one has left before this row, and has no row for that moment."""
 Status = Literal["up", "down", "paused"]
 LANE_SIGNS = {"up": "│", "down": " ", "paused": "┊"}
 
@@ -45,18 +44,9 @@ class Stroke(NamedTuple):
     part: Part = "whole"
 
 
-class Pen(NamedTuple):
-    """How brightly a row is drawn."""
-
-    shaft: str
-    line_tone: str
-    word_tone: str
-    is_bold: bool
-
-
 USUAL = Pen("─", "grey", "ink", is_bold=True)
 BRIGHT = Pen("━", "ink", "ink", is_bold=True)
-PALE = Pen("─", "faint", "grey", is_bold=False)
+PALE = Pen("─", "grey", "grey", is_bold=False)
 
 
 def strokes_of(events: Sequence[StillEvent]) -> list[Stroke]:
@@ -103,8 +93,13 @@ class Lanes:
     def __init__(self, nodes: Sequence[Address], left: int, right: int) -> None:
         self.left = left
         self.right = right
-        self.pitch = max((right - left) // max(len(nodes), 1), 1)
-        self.xs = {node: left + self.pitch * place + self.pitch // 2 for place, node in enumerate(nodes)}
+        gaps = max(len(nodes) - 1, 1)
+        even_pitch = (right - left) // max(len(nodes), 1)
+        # Labels stand between the lanes, so those get all the room that the margins can spare.
+        self.pitch = max(min((right - left - 2 * MARGIN - 1) // gaps, WIDEST_PITCH), even_pitch, 1)
+        first = left + (right - left - self.pitch * (len(nodes) - 1)) // 2
+        self.xs = {node: max(first, left) + self.pitch * place for place, node in enumerate(nodes)}
+        self._fans = FanPainter(list(self.xs.values()), left, right)
 
     def rows_of(self, strokes: Iterable[Stroke], *, passes_departures: bool = False) -> list[list[Stroke]]:
         """Each stroke rises as far as it can without passing one on its own lanes. A cut concerns all lanes.
@@ -134,42 +129,70 @@ class Lanes:
                 rows.append([])
             rows[y].append(stroke)
             last_rows |= {lane: max(last_rows[lane], y) for lane in lanes}
-            last_causes |= dict.fromkeys([event.to] if event.to else lanes, y)
+            if event.fate in ARRIVES:  # That includes all marks.
+                last_causes |= dict.fromkeys([event.to] if event.to else lanes, y)
             if event.kind == "down" and event.on:
                 last_crash = max(last_crash, y)
-        return rows
+        return [fan for row in rows for fan in self._as_fans(row)]
+
+    def _as_fans(self, row: list[Stroke]) -> list[list[Stroke]]:
+        """A row of arrows reads as "from each sender to each receiver". Divide it if that would be false."""
+        links = {(stroke.event.lane, stroke.event.to) for stroke in row}
+        senders = dict.fromkeys(stroke.event.lane for stroke in row)
+        receivers = dict.fromkeys(stroke.event.to for stroke in row)
+        if row[0].event.kind != "message" or len(senders) == 1 or len(receivers) == 1:
+            return [row]
+        sending = sorted(self.xs[node] for node in senders)
+        receiving = sorted(self.xs[node] for node in receivers)
+        face_each_other = sending[-1] < receiving[0] or receiving[-1] < sending[0]
+        if face_each_other and len(links) == len(senders) * len(receivers):
+            return [row]
+        if len(senders) < len(receivers):
+            return [[stroke for stroke in row if stroke.event.lane == node] for node in senders]
+        return [[stroke for stroke in row if stroke.event.to == node] for node in receivers]
 
     def _can_share(self, stroke: Stroke, neighbor: Stroke) -> bool:
         """A row has either marks that don't touch, or a fan: the same message to or from several nodes."""
         one, other = stroke.event, neighbor.event
         if "message" in (one.kind, other.kind):
-            is_fan = (one.lane == other.lane) != (one.to == other.to)
             is_alike = (one.kind, one.text, one.fate) == (other.kind, other.text, other.fate)
             is_race = one.to == other.to and one.has_lost_race != other.has_lost_race
-            return is_fan and is_alike and not is_race and stroke.part == neighbor.part
-        if "cut" in (one.kind, other.kind):
+            return is_alike and _can_cross(one, other) and not is_race and stroke.part == neighbor.part
+        if not (one.lane and other.lane):  # Such a mark takes its whole row.
             return False
         (left, left_text), (right, _) = sorted([self._mark(one), self._mark(other)])
-        return left + width_of(left_text) < right
+        gap = right - left - width_of(left_text)
+        return gap > 0 or (gap == 0 and _is_solid(one) and _is_solid(other))  # Boxes have their own edges.
 
     def draw(self, canvas: Canvas, rows: Iterable[list[Stroke]], statuses: Mapping[Address, Status], pen: Pen) -> None:
         """Add these rows at the bottom of the canvas. `statuses` has the nodes that are not running above them."""
         statuses = dict(statuses)
         for row in rows:
-            if row[0].event.kind == "message":
+            if any(stroke.event.to not in ("", stroke.event.lane) for stroke in row):
                 self._draw_fan(canvas, row, statuses, pen)
                 continue
             y = self.add_empty_row(canvas, statuses)
             for stroke in row:
-                event = stroke.event
-                x, text = self._mark(event)
-                is_bold = event.kind == "decision" or pen is BRIGHT
-                if event.kind == "cut":  # It belongs to no lane.
-                    canvas.put(self.left, y, "·" * (self.right - self.left), _tone_of_mark(event, pen))
-                    x, text = self._centered(f" {text} ", (self.left + self.right) // 2)
-                canvas.put(x, y, text, _tone_of_mark(event, pen), bold=is_bold)
-                if event.kind == "down":
-                    statuses[event.lane] = _status_after(event)
+                self._draw_mark(canvas, y, stroke.event, pen)
+                if stroke.event.kind == "down":
+                    statuses[stroke.event.lane] = _status_after(stroke.event)
+
+    def _draw_mark(self, canvas: Canvas, y: int, event: StillEvent, pen: Pen) -> None:
+        x, text = self._mark(event)
+        tone = _tone_of_mark(event, pen)
+        if event.kind == "cut":  # It belongs to no lane.
+            canvas.put(self.left, y, "·" * (self.right - self.left), tone)
+            x, text = self._centered(f" {text} ", (self.left + self.right) // 2)
+        elif event.among and event.kind == "decision":
+            left, right = self._span_of(event.among)
+            canvas.put(left, y, "═" * (right - left + 1), tone)
+        canvas.put(x, y, text, tone, bold=event.kind == "decision" or pen is BRIGHT)
+        if _is_solid(event) and text.endswith(FLAT["solid"][1]):
+            canvas.put(x + 1, y, text[1:-1], tone, bold=True, filled=True)
+
+    def _span_of(self, nodes: Iterable[Address]) -> tuple[int, int]:
+        xs = [self.xs[node] for node in nodes]
+        return min(xs), max(xs)
 
     def add_empty_row(self, canvas: Canvas, statuses: Mapping[Address, Status]) -> int:
         """Add a row that has only the lanes, and return its number."""
@@ -193,61 +216,51 @@ class Lanes:
         sign = SIGNS.get(event.kind, "") if event.on else ""
         if event.kind == "down" and _status_after(event) == "paused":
             sign = "‖"
+        elif event.kind == "message":
+            sign = LOOP
+            words += f" ({fate_words()[event.fate]})" if event.fate != "arrived" else ""
         text = f"{sign} {words}{_note_numbers([event])}".strip()
+        if _is_solid(event):
+            text = text.join(FLAT["solid"])
+        if event.among:
+            return self._centered(text, (sum(self._span_of(event.among)) + 1) // 2)
         if event.lane and event.lane not in self.xs:  # In the middle, it would seem to belong to the lane there.
             return self._centered(text, self.left)
         return self._centered(text, self.xs.get(event.lane, (self.left + self.right) // 2))
 
     def _draw_fan(self, canvas: Canvas, row: list[Stroke], statuses: Mapping[Address, Status], pen: Pen) -> None:
-        """The arrows of a row. A label that has no room on them gets a row above, with a hook that points down."""
-        arrows = [(self.xs[stroke.event.lane], self.xs[stroke.event.to]) for stroke in row]
-        event = row[0].event
-        tone = FATE_TONES.get(event.fate, pen.word_tone) if row[0].part != "leaves" else pen.word_tone
-        label = f" {event.text}{_note_numbers(stroke.event for stroke in row)} {_remark_on(row)}"
-        words = _on_arrows(arrows, label)
-        if not words:
-            x, text = self._hooked(label, arrows)
-            canvas.put(x, self.add_empty_row(canvas, statuses), text, tone, bold=pen.is_bold)
+        event, part = row[0].event, row[0].part
+        remarks = {"leaves": tr("sent"), "arrives": tr("arrives") if event.fate == "arrived" else ""}
+        fan = Fan(
+            arrows=[(self.xs[stroke.event.lane], self.xs[stroke.event.to]) for stroke in row],
+            label=event.text + _note_numbers(stroke.event for stroke in row),
+            tone=_tone_of_mark(event, pen),
+            fate="flying" if part == "leaves" else event.fate,
+            remark=remarks.get(part, ""),
+            hollow_tails=frozenset(self.xs[each.event.lane] for each in row if each.part in ("arrives", "earlier")),
+        )
+        labels, fates, above = self._fans.layout(fan)
+        if above:
+            canvas.put(above[0], self.add_empty_row(canvas, statuses), above[1], fan.tone, bold=pen.is_bold)
         y = self.add_empty_row(canvas, statuses)
-        _draw_arrows(canvas, y, arrows, row, pen, tip_tone=tone)
-        if _meet_from_both_sides(arrows):
-            rightward_tip, leftward_tip = tuple(TIPS[event.fate if row[0].part != "leaves" else "flying"])
-            lane = LANE_SIGNS[statuses.get(event.to, "up")]
-            canvas.put(self.xs[event.to] - 1, y, rightward_tip + lane + leftward_tip, tone)
-        for x, text in words:
-            canvas.put(x, y, text, tone, bold=pen.is_bold)
-
-    def _hooked(self, label: str, arrows: Sequence[Ends]) -> tuple[int, str]:
-        """Where a label begins that stands above its arrows, and its text."""
-        ends = [x for arrow in arrows for x in arrow]
-        left = min(ends) + 2
-        if left + width_of(label) < self.right:
-            return left, f"╭{label}"
-        return self._centered(f"{label}╮", max(ends) - 2 - width_of(label) // 2)
+        self._fans.draw_arrows(canvas, y, fan, pen)
+        for x, text in labels:
+            canvas.put(x, y, text, fan.tone, bold=pen.is_bold)
+        for x, text in fates:
+            canvas.put(x, y, text, FATE_TONES.get(fan.fate, "grey"), bold=pen.is_bold)
 
 
-def _meet_from_both_sides(arrows: Sequence[Ends]) -> bool:
-    receivers = {end for _, end in arrows}
-    directions = {start < end for start, end in arrows}
-    return len(receivers) == 1 and len(directions) == 2
+def _can_cross(one: StillEvent, other: StillEvent) -> bool:
+    """Whether two equal messages may share a row. No node may both send one and receive the other, except its own."""
+    if (one.lane, one.to) == (other.lane, other.to):
+        return False
+    if one.lane == one.to or other.lane == other.to:
+        return one.fate == "arrived" and (one.lane == other.lane or one.to == other.to)
+    return one.to != other.lane and one.lane != other.to
 
 
-def _on_arrows(arrows: Sequence[Ends], text: str) -> list[tuple[int, str]]:
-    """A label stands once on each side of the node that the arrows have in common, if it fits between two ends."""
-    width = width_of(text)
-    ends = sorted({x for arrow in arrows for x in arrow})
-    has_one_sender = len({start for start, _ in arrows}) == 1
-    hub = arrows[0][0] if has_one_sender else arrows[0][1]
-    needed = width + (3 if _meet_from_both_sides(arrows) else 1)  # Two tips beside a lane take more room.
-    stretches = [(left, right) for left, right in pairwise(ends) if right - left >= needed]
-    at_left = [stretch for stretch in stretches if stretch[1] <= hub]
-    at_right = [stretch for stretch in stretches if stretch[0] >= hub]
-    placed = []
-    for left, right in (*at_left[-1:], *at_right[:1]):
-        # On a short arrow, the spaces around the label would leave nothing of the line.
-        words = text if right - left >= width + 3 else text.strip()
-        placed.append(((left + right + 1 - width_of(words)) // 2, words))
-    return placed
+def _is_solid(event: StillEvent) -> bool:
+    return event.kind == "decision" and any(chip.look == "solid" for chip in event.chips)
 
 
 def _status_after(event: StillEvent) -> Status:
@@ -259,6 +272,8 @@ def _status_after(event: StillEvent) -> Status:
 def _tone_of_mark(event: StillEvent, pen: Pen) -> str:
     if event.kind in ("down", "cut") and not event.on:
         return "green"
+    if event.kind != "value" and event.chips and event.chips[0].tone not in ("ink", "grey"):
+        return tone_in(event.chips[0])
     if pen is PALE and event.kind == "write":
         return pen.word_tone
     return TONES.get(event.kind, pen.word_tone)
@@ -266,28 +281,3 @@ def _tone_of_mark(event: StillEvent, pen: Pen) -> str:
 
 def _note_numbers(events: Iterable[StillEvent]) -> str:
     return "".join(f" ({event.note})" for event in events if event.note)
-
-
-def _remark_on(row: Sequence[Stroke]) -> str:
-    """What is unusual about the messages of a row, in parentheses. Empty if nothing is."""
-    _, event, part = row[0]
-    if event.fate != "arrived" and part != "leaves":
-        return f"({fate_words()[event.fate]}) "
-    remarks = {"leaves": tr("sent"), "arrives": tr("arrives"), "overdue": tr("sent earlier")}
-    is_true_of_all = all(stroke.part == part for stroke in row)
-    return f"({remarks[part]}) " if part in remarks and is_true_of_all else ""
-
-
-def _draw_arrows(
-    canvas: Canvas, y: int, arrows: Sequence[Ends], row: Sequence[Stroke], pen: Pen, tip_tone: str
-) -> None:
-    """Draw the arrow of each stroke in a row."""
-    fate = "flying" if row[0].part == "leaves" else row[0].event.fate
-    shaft = pen.shaft if fate in ARRIVES else "╌"
-    earlier_senders = {stroke.event.lane for stroke in row if stroke.part not in ("whole", "leaves")}
-    for start, end in arrows:
-        canvas.put(min(start, end), y, shaft * (abs(end - start) + 1), pen.line_tone)
-    rightward_tip, leftward_tip = tuple(TIPS[fate])
-    for stroke, (start, end) in zip(row, arrows, strict=True):
-        canvas.put(start, y, "○" if stroke.event.lane in earlier_senders else "●", pen.word_tone)
-        canvas.put(end, y, rightward_tip if start < end else leftward_tip, tip_tone)

@@ -22,11 +22,11 @@ def still_lines(still: Still, width: int) -> tuple[list[Line], list[Line]]:
     canvas = Canvas(width)
     canvas.failure = still.failure
     lanes.draw(canvas, lanes.rows_of(strokes_of(still.events)), statuses={}, pen=USUAL)
-    below = [*wrapped(still.variant, width), *note_lines(still, width)]
+    below = [*wrapped(still.variant, width), *_note_lines(still, width)]
     return head.lines(), [*canvas.lines(), *([Span(line)] for line in below)]
 
 
-def note_lines(still: Still, width: int) -> list[str]:
+def _note_lines(still: Still, width: int) -> list[str]:
     """The author's notes, each followed by its table."""
     lines: list[str] = []
     for number, note in enumerate(still.notes, 1):

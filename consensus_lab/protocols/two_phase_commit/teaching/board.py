@@ -16,7 +16,7 @@ from consensus_lab.presentation.facts import (
 )
 from consensus_lab.presentation.picture import Board, Chip, Phases, Standing, remembered
 from consensus_lab.protocols.reading import records
-from consensus_lab.protocols.two_phase_commit.cast import BACKUPS
+from consensus_lab.protocols.two_phase_commit.cast import BACKUPS, TX
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
@@ -118,6 +118,7 @@ def board(view: View, promise: type = Prepared) -> Board:
         details=frozenset({PHASES, VOTING, COUNTS}),
         lingering=_lingering(view, grid.rows),
         reworded=_reworded(view, grid.rows),
+        implied_words=(TX,),
     )
 
 

@@ -37,6 +37,7 @@ from consensus_lab.presentation.picture import (
     remembered,
     unwritten,
 )
+from consensus_lab.protocols.election.messages import Elected
 from consensus_lab.protocols.election.teaching import board as election
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
@@ -290,9 +291,18 @@ def _logs(
         details=frozenset({"window", RIVALS, *REMARKS, *simulated_names}),
         lingering=election.OLD_VOTES | {m.Closed.__name__},
         reworded=_reworded(view, peers),
+        passing=_passing(),
     )
     truncation = _truncation(view)
     return _with_truncation(logs, grid, rows, *truncation) if truncation else logs
+
+
+def _passing() -> dict[str, str]:
+    """A diagram of ZAB sums up an election in one line, and omits the connections."""
+    of_election = [kind.__name__ for kind in (*captions.ELECTION, Elected)]
+    of_connections = [kind.__name__ for kind in (m.Connect, m.Connected, m.Closed)]
+    votes = dict.fromkeys(of_election, tr("The servers exchange votes."))
+    return votes | dict.fromkeys(of_connections, "")
 
 
 def _newest_leader(peers: Peers) -> Peer | None:
