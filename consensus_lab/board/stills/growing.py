@@ -183,7 +183,8 @@ class GrowingStill:
         is_fold = self.deck.rounds[at].opener == "fold"
         most_rows = MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS
         if _rows_for(events) > most_rows or self._has_hidden_group_work(events, at):
-            kept = [event for event in events if event in of_board or _outlasts_a_fold(event, events)]
+            cast = self.deck.start.cast
+            kept = [event for event in events if event in of_board or _outlasts_a_fold(event, events, cast)]
             folded = [event for event in events if event.to and event not in kept]
             if folded:
                 summary = self._what_is_folded(at, folded, has_sentence=is_fold and not is_current)
@@ -296,10 +297,12 @@ def _in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
     return sorted(together, key=rank_of)
 
 
-def _outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent]) -> bool:
+def _outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent], cast: Cast) -> bool:
     """Whether an event is drawn even in a crowded round: a fault, an outcome, or a node's last decision."""
     if event.kind in FAULTS or (event.kind == "decision" and event.value is None):
         return True
+    if cast.group_of(event.lane) != event.lane and not event.chips:  # It is only a step of the group's own log.
+        return False
     decisions = [other for other in events if other.kind == "decision" and other.lane == event.lane]
     return event in decisions[-1:]
 

@@ -67,8 +67,9 @@ def outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
     for result, chip in results.items():
         if result not in earlier:
             step = _first_step(deck, at, partial(holds, result))
+            step = _own_step(deck, at, result.node, earliest=step)
             lane = _holder_of_tree(deck, scene, step) if result.source == "item" else result.node
-            among = _nodes_in_column(scene.board, result) if result.source == "column" else ()
+            among = _nodes_in_column(scene.board, result, chip) if result.source == "column" else ()
             marks.append(_mark(step, lane, chip)._replace(name=result.source, among=among))
     marks = [*_with_entries_joined(marks, scene.board), *_deletions(deck, at, scene)]
     # A row of a grid need not be a node.
@@ -84,19 +85,25 @@ def _first_step(deck: Deck, at: int, is_done: Callable[[int], bool]) -> int:
     return steps[bisect_left(steps[:-1], True, key=is_done)]
 
 
+def _own_step(deck: Deck, at: int, node: Address, earliest: int) -> int:
+    """A board may show a result before its node has heard of it. The mark then waits for that node's next step."""
+    own_steps = [index + 1 for index in deck.rounds[at].numbers if deck.steps[index].choice.actor == node]
+    return min((step for step in own_steps if step >= earliest), default=earliest)
+
+
 def _holder_of_tree(deck: Deck, scene: Scene, step: int) -> Address:
     """The node on whose lane a tree changes in this step."""
     host = scene.board.body.host if isinstance(scene.board.body, Tree) else ""
     return host or deck.steps[step - 1].choice.actor or ""
 
 
-def _nodes_in_column(board: Board, result: Result) -> tuple[Address, ...]:
-    """The rows that have a box in the column of this result, or else all rows."""
+def _nodes_in_column(board: Board, result: Result, chip: Chip) -> tuple[Address, ...]:
+    """The rows that have a box in the column of a final result, such as the voters of a ballot. Otherwise all rows."""
     assert isinstance(board.body, Grid)
     grid = board.body.in_fact or board.body
     keys = [key for key, column in grid.columns.items() if result.place in (key, column.head.text)]
     filled = [row for row in grid.rows for key in keys if grid.cells.get((row, key), Chip()).look in BOXES]
-    return tuple(filled) or grid.rows
+    return tuple(filled) if filled and chip.look == "solid" else grid.rows
 
 
 def _mark(step: int, lane: Address, chip: Chip) -> StillEvent:
@@ -154,12 +161,13 @@ def _results_of_columns(grid: Grid) -> dict[Result, Chip]:
         if not foot.text or foot.tone == "grey":  # A grey foot only counts.
             continue
         values = {chip.text for (_, place), chip in grid.cells.items() if place == key and chip.look in BOXES}
-        text = f"{values.pop()} {foot.text}" if len(values) == 1 else foot.text
-        if NUMBER.fullmatch(column.head.text):
-            text = f"{text} ({column.head.text})"
-        elif column.head.text:
-            text = f"{_words_of(column.head)}: {text}"
-        results[Result("column", "", column.head.text, foot.text)] = Chip(text, foot.tone, "solid")
+        chip = Chip(foot.text, foot.tone)
+        if len(values) == 1 and foot.tone != "amber":  # An amber foot warns of the values, as "differ" does.
+            value = values.pop()
+            head = column.head.text
+            text = f"{value} {foot.text} ({head})" if NUMBER.fullmatch(head) else f"{head}: {value} {foot.text}"
+            chip = Chip(text.removeprefix(": "), foot.tone, "solid")
+        results[Result("column", "", column.head.text, foot.text)] = chip
     return results
 
 
@@ -250,7 +258,8 @@ def compared_numbers(
         if holders:
             added.append(_mark_of_holders(holders, thinker, caption))
         else:
-            added.append(next(event for event in others if number in numbers_in(event.text)))
+            carriers = [event for event in others if number in numbers_in(event.text)]
+            added.append(min(carriers, key=lambda event: event.fate == "lost"))
         in_sight |= _numbers_of(added)
     return added
 

@@ -82,7 +82,7 @@ class RoundEvents:
                     event = event._replace(routine=True)
                 if event.line:
                     events.append(event._replace(routine=True) if is_repetition and can_repeat else event)
-        events = sorted(self._with_races(events), key=rank_of)
+        events = sorted(self._with_races(_with_whole_waves(events)), key=rank_of)
         is_only_cuts = all(event.kind == "cut" and event.on for event in events)
         return with_fewer_cuts(events) if is_only_cuts else events
 
@@ -187,6 +187,15 @@ class RoundEvents:
         elif envelope.copy:
             event = event._replace(text=f"{tr('duplicate')}: {event.text}")
         return event._replace(serial=envelope.serial, routine=is_heartbeat(envelope.message))
+
+
+def _with_whole_waves(events: list[StillEvent]) -> list[StillEvent]:
+    """If one of several equal answers matters, all do. Otherwise a single one would seem to have made a quorum."""
+    waves = {(event.to, event.text) for event in events if event.fate == "arrived" and event.to and not event.routine}
+    return [
+        event._replace(routine=False) if event.fate == "arrived" and (event.to, event.text) in waves else event
+        for event in events
+    ]
 
 
 def _as_decision(event: StillEvent) -> StillEvent:
