@@ -27,6 +27,7 @@ PARTS = (
     "sweep",
     "net",
     "replicated_log",
+    "opening",
     "screen",
     "languages",
     "show",

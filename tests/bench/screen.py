@@ -21,7 +21,6 @@ import tempfile
 import termios
 import time
 from pathlib import Path
-from typing import ClassVar
 
 from consensus_lab.kernel.notation import vocabulary
 from consensus_lab.kernel.trace import Header, read
@@ -38,21 +37,22 @@ TO_THE_BOARD = b"e"
 TO_THE_DIAGRAM = b"l"
 PRESSES = 60
 STARTS = 5
-BARE = "bare"
-"""What plays no trace: a Textual app that shows a line, so that the first paint can be told as a ratio."""
+EMPTY_APP = [str(Path(__file__).with_name("empty_app.py"))]
+"""Python's arguments for a Textual app that shows a line, so that the first paint can be told as a ratio."""
 
 
 class Terminal:
     """The screen in a child process, seen through a pty."""
 
-    def __init__(self, plays: str, columns: int, rows: int) -> None:
-        """`plays` is the path of a trace, or `BARE`."""
+    def __init__(self, arguments: list[str], columns: int, rows: int) -> None:
+        """`arguments` are those of the child's Python."""
         self.begun = time.perf_counter()
         self.pid, self.fd = pty.fork()
         if self.pid == 0:
             os.environ.update(TERM="xterm-256color", COLORTERM="truecolor", COLUMNS=str(columns), LINES=str(rows))
             os.environ.pop("NO_COLOR", None)
-            os.execv(sys.executable, [sys.executable, "-m", "tests.bench.screen", plays])
+            os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # An installation keeps its modules compiled.
+            os.execv(sys.executable, [sys.executable, *arguments])
         fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
 
     def answer(self, quiet: float, limit: float) -> tuple[float | None, bytes]:
@@ -72,11 +72,16 @@ class Terminal:
 
     def first_paint(self) -> float:
         """Seconds from the start until the diagram is there."""
+        return self.wait_for("n1", "│") - self.begun
+
+    def wait_for(self, *texts: str) -> float:
+        """Read until all these texts have been drawn, and return the time."""
         seen = b""
-        while b"n1" not in seen or "│".encode() not in seen:
-            select.select([self.fd], [], [], 10)
+        while not all(text.encode() in seen for text in texts):
+            if not select.select([self.fd], [], [], 60)[0]:
+                raise TimeoutError(f"the screen does not show {texts}")
             seen += os.read(self.fd, 1 << 16)
-        return time.perf_counter() - self.begun
+        return time.perf_counter()
 
     def press(self, key: bytes) -> tuple[float, int]:
         """Seconds from the key to the last byte, and how many bytes."""
@@ -103,9 +108,14 @@ class Terminal:
         os.close(self.fd)
 
 
-def first_paint(plays: str, columns: int, rows: int) -> float:
+def playing(trace: Path) -> list[str]:
+    """Python's arguments for the screen with this trace."""
+    return ["-m", "tests.bench.screen", str(trace)]
+
+
+def first_paint(arguments: list[str], columns: int, rows: int) -> float:
     """Seconds to the first paint, the terminal closed again."""
-    terminal = Terminal(plays, columns, rows)
+    terminal = Terminal(arguments, columns, rows)
     try:
         return terminal.first_paint()
     finally:
@@ -115,7 +125,7 @@ def first_paint(plays: str, columns: int, rows: int) -> float:
 
 def measure_starts(trace: Path, columns: int, rows: int) -> None:
     """Print the first paint beside that of a bare app, taken in turn, so that both meet the same load."""
-    pairs = [[first_paint(plays, columns, rows) for plays in (BARE, str(trace))] for _ in range(STARTS)]
+    pairs = [[first_paint(each, columns, rows) for each in (EMPTY_APP, playing(trace))] for _ in range(STARTS)]
     bare, lab = (statistics.median(times) * 1000 for times in zip(*pairs, strict=True))
     print(
         f"{columns}x{rows}, {EVENTS} events: first paint {lab:.0f} ms, "
@@ -126,7 +136,7 @@ def measure_starts(trace: Path, columns: int, rows: int) -> None:
 def measure(trace: Path, columns: int, rows: int) -> None:
     """One size: print its figures."""
     measure_starts(trace, columns, rows)
-    terminal = Terminal(str(trace), columns, rows)
+    terminal = Terminal(playing(trace), columns, rows)
     try:
         terminal.first_paint()
         terminal.answer(quiet=1.0, limit=20.0)  # until the whole trace is read
@@ -191,7 +201,7 @@ def measure_stories(shows_diagram: bool) -> float:
 
 def measure_opening(trace: Path) -> None:
     """Print how long a long trace takes until it is on the screen."""
-    terminal = Terminal(str(trace), 120, 40)
+    terminal = Terminal(playing(trace), 120, 40)
     try:
         opened, computed = terminal.first_paint(), terminal.processor_time()
         print(f"120x40, {MANY_EVENTS} events: open after {opened:.2f} s ({computed:.2f} s of processor time)")
@@ -219,20 +229,6 @@ def main() -> None:
     print(f"a round of a story in the sequence diagram takes {in_diagram / on_board:.2f} times as long as on the board")
 
 
-def show_bare() -> None:
-    """The least that Textual can do: a line that `Terminal.first_paint` knows."""
-    from textual.app import App, ComposeResult
-    from textual.widgets import Static
-
-    class Bare(App[None]):
-        BINDINGS: ClassVar = [("q", "quit", "leave")]
-
-        def compose(self) -> ComposeResult:
-            yield Static("n1 │")
-
-    Bare().run()
-
-
 def show(trace: Path) -> None:
     """What the child does: open the trace, as `consensus-lab play FILE.trace` does for a protocol that is shipped."""
     from consensus_lab.tui.app import SteppingApp
@@ -245,7 +241,7 @@ def show(trace: Path) -> None:
 
 if __name__ == "__main__":
     match sys.argv[1:]:
-        case [plays]:
-            show_bare() if plays == BARE else show(Path(plays))
+        case [file]:
+            show(Path(file))
         case _:
             main()
