@@ -10,7 +10,6 @@ from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 from consensus_lab.presentation.picture import Chip, Look, Tone, tone_number, tone_of
-from consensus_lab.protocols.multi_paxos.key_value import Add, Get, Put
 from consensus_lab.protocols.paxos.messages import (
     Accept,
     Accepted,
