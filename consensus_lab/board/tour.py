@@ -18,6 +18,7 @@ from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Performance, Scenario, from_text
+from consensus_lab.scenarios.script import title_and_summary
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Choice
 
@@ -60,10 +61,21 @@ def tour_paths() -> dict[str, str]:
 
 def tour_scenario() -> Scenario:
     """The tour's story. Raises BadInput if there is none."""
+    file = _existing_tour_file()
+    return from_text(read_text(file), str(file), current_release())
+
+
+def tour_title_and_summary() -> tuple[str, str]:
+    """What a list says about the tour, in English. Raises BadInput if there is none."""
+    file = _existing_tour_file()
+    return title_and_summary(read_text(file), str(file))
+
+
+def _existing_tour_file() -> Path:
     file = tour_file()
     if file is None:
         raise BadInput("no subject of the course offers a tour")
-    return from_text(read_text(file), str(file), current_release())
+    return file
 
 
 def tour_stops() -> list[Stop]:

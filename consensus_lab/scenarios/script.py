@@ -176,6 +176,13 @@ def read_script(text: str, where: str, release: str = "") -> TextScript:
     return script
 
 
+def title_and_summary(text: str, where: str) -> tuple[str, str]:
+    """Read only the header of a text scenario, which imports no protocol. Raises ScriptError."""
+    header_lines, _ = header_of(text)
+    header = _Header(header_lines, where)
+    return header.get("title"), header.get("summary")
+
+
 def header_of(text: str) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
     """Split a file into the lines ``key: value`` at its beginning and all later lines, each with its number.
 

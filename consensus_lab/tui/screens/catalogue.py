@@ -8,13 +8,17 @@ from itertools import groupby
 
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.lectures.reading import load_lecture
-from consensus_lab.board.tour import TOUR, tour_scenario
+from consensus_lab.board.tour import TOUR, tour_title_and_summary
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
+from consensus_lab.scenarios.catalogue import scenario_path
 from consensus_lab.scenarios.chapters import key_stories, listed_stories, search
+from consensus_lab.scenarios.descriptor import is_ours
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
+from consensus_lab.scenarios.script import title_and_summary
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.tui.screens.chapter_terms import chapter_title, term_in
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 
@@ -97,8 +101,7 @@ def _protocol_of(name: str) -> str:
 def about(name: str) -> tuple[str, str]:
     """The title and the summary of a story, a free board, a lecture or the tour."""
     if name == TOUR:
-        tour = tour_scenario()
-        return tour.title, tour.summary
+        return tour_title_and_summary()
     if is_lecture(name):
         # A lecture has a file for each language, so we don't cache it.
         try:
@@ -115,6 +118,10 @@ def _about_story(name: str) -> tuple[str, str]:
     if name in free_boards():
         return free_boards()[name].title, ""
     try:
+        file = scenario_path(name)
+        if file.suffix == ".txt" and is_ours(_protocol_of(name)):
+            # Our own stories are known to load. Doing so would import their protocol, and for some the checker.
+            return title_and_summary(read_text(file), str(file))
         story = load_scenario(name)
     except BadInput as error:
         return name, str(error)
