@@ -645,10 +645,16 @@ def parsed_toml(text: str) -> Mapping[str, Any]:
     return tomllib.loads(text)
 
 
+@lru_cache(maxsize=128)
+def _converted_toml(cls: type, text: str) -> Any:
+    """All callers share the result, so the dataclass must be frozen."""
+    return _convert(cls, parsed_toml(text), path="")
+
+
 def from_toml(cls: type[Loaded], file: Path) -> Loaded:
     """Read another TOML file whose keys are the fields of a dataclass. Raises BadInput with the key that is wrong."""
     try:
-        value: Loaded = _convert(cls, parsed_toml(read_text(file)), path="")
+        value: Loaded = _converted_toml(cls, read_text(file))  # type: ignore[arg-type]  # A class is hashable.
     except (ValueError, RecursionError) as error:
         raise BadInput(f"{file}: {error}") from None
     return value

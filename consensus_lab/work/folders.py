@@ -17,7 +17,7 @@ import glob
 import os
 import shutil
 from collections.abc import Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 from itertools import chain, count
 from pathlib import Path
 from uuid import uuid4
@@ -81,6 +81,7 @@ class Folders:
         self._chosen: dict[str, Path] = {}  # the files that the user has named in a command, by lesson
         self._nearby: dict[str, Path] = {}  # the files beside the lesson that the user is working on
         self._news: dict[str, str] = {}  # what `open` has done that the user has not been told yet, by lesson
+        self._found: dict[Lesson, Workbook | None] | None = None  # only within `searching_once`
 
     @classmethod
     def of_user(cls) -> Folders:
@@ -95,8 +96,24 @@ class Folders:
         if not book.is_template and book.exercise.resolve() != (book.lesson.folder / FILE).resolve():
             self._chosen[book.lesson.name] = book.exercise
 
+    @contextmanager
+    def searching_once(self) -> Iterator[None]:
+        """In this block, which must not create or move any work, `find` searches the disk only once for each lesson."""
+        self._found = {}
+        try:
+            yield
+        finally:
+            self._found = None
+
     def find(self, lesson: Lesson) -> Workbook | None:
         """The learner's work on a lesson: a copy, or the template with answers in it. None if there is none yet."""
+        if self._found is None:
+            return self._search(lesson)
+        if lesson not in self._found:
+            self._found[lesson] = self._search(lesson)
+        return self._found[lesson]
+
+    def _search(self, lesson: Lesson) -> Workbook | None:
         chosen = self._chosen.get(lesson.name)
         if chosen is not None and os.path.isfile(chosen):
             return Workbook(lesson, self._after_move(chosen))

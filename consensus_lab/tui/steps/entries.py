@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
+from typing import TYPE_CHECKING
 
 from consensus_lab.board.tour import TOUR, tour_file
 from consensus_lab.grading.lessons import STEPS, Lesson, course
@@ -24,13 +25,20 @@ from consensus_lab.tui.steps.progress import (
     learners_units,
     place_in_words,
 )
-from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.work.folders import for_learner
 from consensus_lab.work.progress import Count, in_words
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.steps.walk import Walk
 
 
 def path_map(progress: Progress) -> PathMap:
     """A unit whose steps cannot be read says why."""
+    with progress.folders.searching_once():
+        return _path_map(progress)
+
+
+def _path_map(progress: Progress) -> PathMap:
     path = stops()
     work = _work_by_row(path)
     course_map = PathMap(rows={name: _row_of(each, progress) for name, each in work.items()})
@@ -228,6 +236,8 @@ def walk_for(book: Workbook | Unit | None, progress: Progress) -> Walk | None:
 
     Returns None if the learner has stopped in a lesson without steps, which the start page then offers.
     """
+    from consensus_lab.tui.steps.walk import Walk
+
     if book is None:
         place = place_named(CONTINUE, progress)
         return Walk(place, progress) if has_steps(place.lesson) else None
