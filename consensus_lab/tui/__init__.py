@@ -10,7 +10,7 @@ import builtins
 import gc
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
@@ -51,13 +51,12 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
 
     `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
     """
-    from consensus_lab.steps.preferences import Preferences
-    from consensus_lab.tui.app import SteppingApp
+    with _collector_paused() as resume:
+        from consensus_lab.steps.preferences import Preferences
+        from consensus_lab.tui.app import SteppingApp
 
-    # The app calls `when_read` once it has loaded all steps of the run. They stay in memory until the program ends, so
-    # `gc.freeze` spares the garbage collector from scanning them again.
-    app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=gc.freeze, talk=talk)
-    _run(app)
+        app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=resume, talk=talk)
+        _run(app)
 
 
 def learn(work: list[Workbook] | Unit | None = None) -> None:
@@ -109,6 +108,27 @@ def refusing_input() -> Iterator[None]:
         yield
     finally:
         builtins.input = usual_input
+
+
+@contextmanager
+def _collector_paused() -> Iterator[Callable[[], None]]:
+    """Pause the garbage collector, and yield the function that an app calls once it has loaded all steps of its run.
+
+    The modules and the steps stay in memory until the program ends, so scanning them would only delay the user.
+    """
+    was_enabled = gc.isenabled()
+
+    def resume() -> None:
+        gc.freeze()  # Later collections skip all that exists now.
+        if was_enabled:
+            gc.enable()
+
+    gc.disable()
+    try:
+        yield resume
+    finally:
+        if was_enabled:
+            gc.enable()
 
 
 def _run(app: SteppingApp) -> None:
