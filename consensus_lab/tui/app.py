@@ -2,6 +2,8 @@
 
 Textual runs the method `action_NAME` for the action NAME of `keys.py`, and `KeysInOrder` calls `show` after it.
 The screen knows no protocol: it reads worlds and takes choices.
+
+A screen that the first frame may not show is imported by the method that opens it. See also `preloading.py`.
 """
 
 from __future__ import annotations
@@ -20,6 +22,7 @@ from textual.theme import Theme
 from textual.timer import Timer
 from textual.widgets import Static
 
+from consensus_lab.board import tour
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.tour import TOUR
 from consensus_lab.language.bad_input import BadInput
@@ -31,23 +34,18 @@ from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.descriptor import OwnSystem
 from consensus_lab.sim import Choice
 from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.board.lecture import SlideScreen, Talk
 from consensus_lab.tui.board.menus import requests
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import SheetScreen
-from consensus_lab.tui.board.start import StartPage
-from consensus_lab.tui.board.tour import TourScreen
 from consensus_lab.tui.colours import Colours, colours_of
-from consensus_lab.tui.comparison import CompareBoards, CompareScreen, Partner, partners
 from consensus_lab.tui.keys import GROUPS, bindings
 from consensus_lab.tui.next_steps import NextStep
 from consensus_lab.tui.opening import load_again, open_session
+from consensus_lab.tui.preloading import Preloader
 from consensus_lab.tui.questions import Question, answer, questions
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.saving import how_to_open, rescue, save, save_as_test, save_as_text, unsaved, why_not_saved
-from consensus_lab.tui.screens import again
-from consensus_lab.tui.screens.catalogue import Catalogue
 from consensus_lab.tui.screens.dialog import (
     AskNumber,
     ChooseDialog,
@@ -57,10 +55,7 @@ from consensus_lab.tui.screens.dialog import (
     SearchDialog,
     close_dialogs,
 )
-from consensus_lab.tui.screens.failure import failure_screen
-from consensus_lab.tui.screens.palette import Command, Palette
 from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialog, invariants_dialog
-from consensus_lab.tui.screens.settings import PartitionEditor, fields_dialog, hide_dialog, links
 from consensus_lab.tui.screens.stepping import SteppingScreen
 from consensus_lab.tui.session import Branch, LiveSession, Session
 from consensus_lab.tui.steps import CONTINUE, PREFIX
@@ -72,6 +67,9 @@ from consensus_lab.tui.widgets.pane import Pane
 
 if TYPE_CHECKING:
     from consensus_lab.grading.lessons import Lesson
+    from consensus_lab.tui.board.lecture import Talk
+    from consensus_lab.tui.comparison import Partner
+    from consensus_lab.tui.screens.palette import Command
     from consensus_lab.tui.steps.progress import Place, Progress
     from consensus_lab.tui.steps.walk import Walk
 
@@ -110,7 +108,8 @@ class SteppingApp(KeysInOrder):
         super().__init__()
         self.model = ViewModel(session)
         self.playback = Playback(self)
-        self.stepping = SteppingScreen()
+        self.stepping = SteppingScreen(is_covered=view != "steps")
+        self.preloader = Preloader(self)
         self.board: BoardScreen | None = None  # None while the step view is in front
         self._rounds = BoardModel(session)
         self.earlier_sessions: list[Session] = []  # those that the viewer has left with unsaved branches
@@ -138,6 +137,11 @@ class SteppingApp(KeysInOrder):
 
         return Progress(self.preferences)
 
+    @cached_property
+    def tour_stops(self) -> list[tour.Stop]:
+        """The opening tour, which the preloader plays before it is opened. Raises BadInput if there is none."""
+        return tour.tour_stops()
+
     @property
     def colours(self) -> Colours:
         return colours_of(self.current_theme.name)
@@ -160,6 +164,7 @@ class SteppingApp(KeysInOrder):
     async def on_event(self, event: events.Event) -> None:
         """A key or a click ends any motion before it acts, so that nobody has to wait."""
         if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
+            self.preloader.give_way()
             for screen in self.screen_stack:
                 if isinstance(screen, SheetScreen):
                     screen.motion.finish()
@@ -214,8 +219,8 @@ class SteppingApp(KeysInOrder):
         # After Ctrl-Z and `fg`, redraw everything, because the shell has written over the screen.
         self.app_resume_signal.subscribe(self, lambda _: self.refresh(layout=True))
         if self.view != "steps":
-            self.action_change_view()  # This puts the board on top of the step view.
-            # Changing the view has cleared the notice, but a warning about the story's file must still be shown.
+            self._open_board()
+            # Opening the board has cleared the notice, but a warning about the story's file must still be shown.
             self.session.notice = self.session.warning
         if self.view == "start":
             self.action_start_page(returns=False)
@@ -226,11 +231,14 @@ class SteppingApp(KeysInOrder):
         elif self.talk:
             self._give_lecture(self.talk)
         else:
+            from consensus_lab.tui.screens.failure import failure_screen
+
             self._remember_the_story()
             failure = failure_screen(self.session.source)
             if failure:
                 self.push_screen(failure)
         self.call_after_refresh(self._show_and_keep_loading)
+        self.call_after_refresh(self.preloader.start)
 
     def _show_and_keep_loading(self) -> None:
         """Draw the steps that are loaded so far, and then start loading the rest of the run in the background."""
@@ -295,8 +303,8 @@ class SteppingApp(KeysInOrder):
     def open(self, name: str) -> None:
         """Open another scenario, a lecture or the tour at its beginning, or the steps of a lesson."""
         self.walk = None
-        if isinstance(self.screen, SlideScreen):
-            self.pop_screen()
+        if self.talk:
+            self.talk.close_slide()
         try:
             if name == TOUR:
                 self._start_tour()
@@ -305,6 +313,8 @@ class SteppingApp(KeysInOrder):
                 self._open_steps(name)
                 return
             if is_lecture(name):
+                from consensus_lab.tui.board.lecture import Talk
+
                 self._give_lecture(Talk(name))
                 return
             session = open_session(name)
@@ -326,6 +336,7 @@ class SteppingApp(KeysInOrder):
 
     def _start_tour(self) -> None:
         """Show the opening tour, and afterwards the steps, or the start page at the first story of another path."""
+        from consensus_lab.tui.board.tour import TourScreen
 
         def go_on(choice: str) -> None:
             if choice == CONTINUE:
@@ -333,7 +344,7 @@ class SteppingApp(KeysInOrder):
             else:
                 self._show_start_page(choice, returns=True)
 
-        self.ask(TourScreen(), go_on)
+        self.ask(TourScreen(self.tour_stops), go_on)
 
     def _open_steps(self, name: str) -> None:
         """Open the lesson or the real system to which a row of the start page leads."""
@@ -410,7 +421,7 @@ class SteppingApp(KeysInOrder):
         """Show a free board, from which Escape returns to these steps."""
         self.talk = None
         if self.board is None:
-            self.action_change_view()
+            self._open_board()
         self.change_to(session)
         self.walk = walk
         if session.start.requests:
@@ -425,7 +436,7 @@ class SteppingApp(KeysInOrder):
         self.talk = talk
         talk.app = self
         if self.board is None:
-            self.action_change_view()
+            self._open_board()
         talk.show()
 
     def action_slide(self, by: int) -> None:
@@ -482,6 +493,8 @@ class SteppingApp(KeysInOrder):
 
     def action_again(self, debugs: bool) -> None:
         """Leave the screen for a moment, to run the open trace again with the current code, or to debug it."""
+        from consensus_lab.tui.screens import again
+
         is_trace = bool(self.session.recorded)
         if not is_trace:
             self.say(tr("Only a trace can be run again. W saves this branch as one."))
@@ -508,11 +521,14 @@ class SteppingApp(KeysInOrder):
         self._show_start_page(highlighted, returns)
 
     def _show_start_page(self, highlighted: str, returns: bool, notice: str = "") -> None:
+        from consensus_lab.tui.board.start import StartPage
         from consensus_lab.tui.steps.entries import path_map
 
         self.ask(StartPage(highlighted, returns=returns, path=path_map(self.progress), notice=notice), self.open)
 
     def action_catalogue(self) -> None:
+        from consensus_lab.tui.screens.catalogue import Catalogue
+
         self.ask(Catalogue(self.session.name), self.open)
 
     # -- move through time ---------------------------------------------------------------------------------------------
@@ -632,12 +648,16 @@ class SteppingApp(KeysInOrder):
 
     def action_cut(self) -> None:
         """Cut the link of the chosen message. If no message is chosen, ask for a link."""
+        from consensus_lab.tui.screens.settings import links
+
         has_chosen_link = self.model.cut()
         if not has_chosen_link:
             entries = list(links(self.model.world))
             self.ask(ChooseDialog(tr("cut or heal one direction"), entries), self.take)
 
     def action_partition(self) -> None:
+        from consensus_lab.tui.screens.settings import PartitionEditor
+
         self.ask(PartitionEditor(self.model.world, self.model.node), self.take)
 
     # -- branches ------------------------------------------------------------------------------------------------------
@@ -664,6 +684,8 @@ class SteppingApp(KeysInOrder):
 
     def action_compare(self) -> None:
         """Ask which other run to show side by side with the current branch."""
+        from consensus_lab.tui.comparison import partners
+
         entries = list(partners(self.session))  # for each other run, a label and a function that makes the comparison
         if entries:
             self.ask(SearchDialog(tr("side by side with"), entries), self._compare)
@@ -672,6 +694,8 @@ class SteppingApp(KeysInOrder):
             self.say(tr(advice))
 
     def _compare(self, make_comparison: Partner) -> None:
+        from consensus_lab.tui.comparison import CompareBoards, CompareScreen
+
         comparison = make_comparison()
         if self.board is None:  # The step view is in front.
             self.push_screen(CompareScreen(comparison))
@@ -743,14 +767,20 @@ class SteppingApp(KeysInOrder):
 
     # -- change the view -----------------------------------------------------------------------------------------------
 
-    def action_change_view(self) -> None:
-        """Switch from the step view to the board, or back. Both show the state at the session's cursor."""
+    def _open_board(self) -> None:
+        """Put the board on top of the step view."""
         self.playback.play(False)
         self.session.notice = ""
+        self.board = self.board_class()
+        self.push_screen(self.board)
+
+    async def action_change_view(self) -> None:
+        """Switch from the step view to the board, or back. Both show the state at the session's cursor."""
         if self.board is None:
-            self.board = self.board_class()
-            self.push_screen(self.board)
+            self._open_board()
         elif self.screen is self.board:
+            await self.stepping.build()
+            self.session.notice = ""
             self.board = None
             self.rounds.asking = None  # Close the poll that the board may be showing.
             self.pop_screen()
@@ -772,6 +802,8 @@ class SteppingApp(KeysInOrder):
 
     def action_hide(self) -> None:
         """Ask which nodes and kinds of events the diagram should hide."""
+        from consensus_lab.tui.screens.settings import hide_dialog
+
         model = self.model
 
         def hide(hidden: Hidden) -> None:
@@ -781,6 +813,8 @@ class SteppingApp(KeysInOrder):
 
     def action_fields(self) -> None:
         """Ask which fields of the nodes to show."""
+        from consensus_lab.tui.screens.settings import fields_dialog
+
         self.ask(fields_dialog(self.model), self.model.fields.update)
 
     def action_ahead(self) -> None:
@@ -812,6 +846,8 @@ class SteppingApp(KeysInOrder):
         self.push_screen(help_dialog(GROUPS, SIGNS))
 
     def action_command_palette(self) -> None:
+        from consensus_lab.tui.screens.palette import Palette
+
         if not isinstance(self.screen, Palette):
             self.ask(Palette(self), self._run_palette_command)
 

@@ -152,8 +152,7 @@ class Talk:
         app = self.app
         sessions = self.sessions[self.place]
         if len(sessions) == 1:
-            if isinstance(app.screen, SlideScreen):
-                app.pop_screen()
+            self.close_slide()
             sessions[0].branch = sessions[0].branches[0]
             app.change_to(sessions[0])
             first_round = self.runs[self.place][0].rounds[0]
@@ -161,6 +160,11 @@ class Talk:
             app.show()
         elif not isinstance(app.screen, SlideScreen):
             app.push_screen(SlideScreen(self))
+
+    def close_slide(self) -> None:
+        """Uncover the board, if a slide with a screen of its own is in front."""
+        if isinstance(self.app.screen, SlideScreen):
+            self.app.pop_screen()
 
     def sheet(self, width: int, height: int, progress: float = 1) -> Sheet:
         """A card, a question, a turn, tables, a flow, two runs, or a step of a request.

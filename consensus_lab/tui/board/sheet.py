@@ -163,10 +163,16 @@ class Canvas(Widget):
         self.scrolled = 0
         self.sheet = Sheet()
 
+    @property
+    def _is_covered(self) -> bool:
+        """Whether another sheet hides this one. A dialog does not, because it is translucent."""
+        sheets = [screen for screen in self.app.screen_stack if isinstance(screen, SheetScreen)]
+        return self.screen in sheets[:-1]
+
     def draw(self) -> None:
         """Make the sheet again. Only the lines that have changed go to the terminal."""
         width, height = self.size
-        if not (width and height):
+        if not (width and height) or self._is_covered:
             return
         before = self.sheet.lines
         whole = self.make(width, height)
@@ -230,6 +236,9 @@ class SheetScreen(Overlay, inherit_bindings=False):
 
     def draw(self) -> None:
         self.canvas.draw()
+
+    def on_screen_resume(self) -> None:
+        self.canvas.draw()  # It has not been drawn while it was covered.
 
     async def take_key(self, event: events.Key | events.Paste) -> bool:
         """A screen with an editor takes what is typed before any binding does, and then returns True."""

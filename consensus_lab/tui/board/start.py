@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from functools import partial
+from typing import TYPE_CHECKING
+
 from rich.text import Text
 from textual.binding import Binding
 
@@ -13,6 +16,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
+from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
@@ -23,6 +27,9 @@ from consensus_lab.tui.screens.reports import help_dialog
 from consensus_lab.tui.steps import CONTINUE
 from consensus_lab.tui.steps.layout import Offer, key_row
 
+if TYPE_CHECKING:
+    from consensus_lab.tui.app import SteppingApp
+
 WIDEST_PATH = 100
 
 
@@ -32,6 +39,7 @@ class StartPage(SheetScreen):
     BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
     BINDINGS += [Binding(letter, f"branch({index})") for index, letter in enumerate(LETTERS)]
+    app: SteppingApp
 
     def __init__(
         self, current: str = "", *, returns: bool = False, path: PathMap | None = None, notice: str = ""
@@ -49,6 +57,7 @@ class StartPage(SheetScreen):
         self.returns, self.key_stories = returns, key_stories()
         self._first = 0  # the first story of the chapter that is in sight
         self._digits = ""  # those that have chosen the story
+        self._preloaded = ""  # the story that was last given to the preloader
 
     def _first_choice(self, current: str) -> str:
         if current in self.stories or current in self.path.rows:
@@ -150,6 +159,14 @@ class StartPage(SheetScreen):
                 self.action_open()
             case str(name):
                 self.chosen = name
+
+    def draw(self) -> None:
+        """While the user reads about a story, load it, because that imports its protocol."""
+        is_story = any(self.chosen in names for names in self._story_chapters.values())
+        if is_story and self.chosen != self._preloaded:
+            self._preloaded = self.chosen
+            self.app.preloader.put_first(partial(load_scenario, self.chosen))
+        super().draw()
 
     def largest_stage(self) -> tuple[int, int] | None:
         return WIDEST_PATH, STAGE[1]

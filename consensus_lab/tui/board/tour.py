@@ -33,10 +33,10 @@ class TourScreen(SheetScreen):
     BINDINGS += [Binding(digit, f"choose({digit})") for digit in "123456789"]
     app: SteppingApp
 
-    def __init__(self) -> None:
-        """Raises BadInput if the course has no tour."""
+    def __init__(self, stops: list[Stop] | None = None) -> None:
+        """Without `stops`, this plays the tour itself, and raises BadInput if the course has none."""
         super().__init__()
-        self.stops = tour_stops()
+        self.stops = stops or tour_stops()
         self.paths = tour_paths()
         self.at = 0  # the number of the stop in sight; the page with the paths comes after the last stop
 

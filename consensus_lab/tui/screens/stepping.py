@@ -43,6 +43,7 @@ class SteppingScreen(Screen[None]):
 
     # From each of these heights on, Textual gives the screen this CSS class.
     VERTICAL_BREAKPOINTS = [(0, "-tiny"), (SHORT, "-short"), (TALL, "-tall")]
+    AUTO_FOCUS = "SpaceTimeView"
     ALLOW_IN_MAXIMIZED_VIEW = "#bar, #why, Footer"  # if a key can do nothing, the reason is shown there
 
     view = ""
@@ -52,7 +53,23 @@ class SteppingScreen(Screen[None]):
     offered: tuple[str, ...] = ()
     """The ids of the extra panes that the protocol's processes provide, such as a program listing."""
 
+    def __init__(self, *, is_covered: bool = False) -> None:
+        """A screen that starts out covered by another stays empty until `build` is called."""
+        super().__init__()
+        self._wants_panes = not is_covered
+        self._has_panes = not is_covered
+
+    async def build(self) -> None:
+        """Add the panes, unless they are there."""
+        if not self._wants_panes:
+            self._wants_panes = True
+            await self.recompose()
+            self._has_panes = True  # not earlier, because the window may be resized while they are being mounted
+            self.make_room()
+
     def compose(self) -> ComposeResult:
+        if not self._wants_panes:
+            return
         yield Bar("bar")
         yield Status("status")
         with Horizontal(id="main"):
@@ -72,14 +89,12 @@ class SteppingScreen(Screen[None]):
         yield Hint("hint")
         yield FixedFooter(show_command_palette=True)
 
-    def on_mount(self) -> None:
-        self.query_one(SpaceTimeView).focus()
-
     def on_screen_resume(self) -> None:
         self.post_message(self.InFront())
 
     def on_resize(self) -> None:
-        self.make_room()
+        if self._has_panes:
+            self.make_room()
 
     def show(self, model: ViewModel, colours: Colours) -> None:
         """Show this model in every pane that is visible."""

@@ -1,0 +1,84 @@
+"""Loads what the next key probably needs while the user reads, so that neither the first frame nor that key waits.
+
+The jobs run in the app's own task, between its messages. There is no thread, so nothing ever sees a half-imported
+module, and the program can end after any job. In return, a key waits for the job that is running, so keep jobs short.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from functools import partial
+from importlib import import_module
+from inspect import isawaitable
+from typing import TYPE_CHECKING
+
+from textual.timer import Timer
+
+from consensus_lab.board.tour import TOUR, tour_scenario
+from consensus_lab.language.bad_input import BadInput
+
+if TYPE_CHECKING:
+    from consensus_lab.tui.app import SteppingApp
+
+Job = Callable[[], object]
+"""A function or a coroutine function whose only purpose is to make a later call faster."""
+
+PAUSE_BETWEEN_JOBS = 0.005
+"""The seconds in which a key that was typed during a job can arrive."""
+PAUSE_AFTER_KEY = 0.25
+"""The seconds for which the app is left to a key and its frame."""
+
+
+def _imports(*modules: str) -> list[Job]:
+    """A job for each of these modules of the screen."""
+    return [partial(import_module, f"{__package__}.{module}") for module in modules]
+
+
+class Preloader:
+    """Runs jobs one at a time, while the user presses no key. A headless app leaves them to `run_next_job`."""
+
+    def __init__(self, app: SteppingApp) -> None:
+        self._app = app
+        self._jobs: deque[Job] = deque()
+        self._timer: Timer | None = None
+
+    def start(self) -> None:
+        """Call this after the first frame. The screens that the user will most likely open are loaded first."""
+        if self._app.view == "start":
+            # A new user's Enter opens the tour. Reading its story imports its protocol, and then it can be played.
+            self._jobs += [*_imports("board.tour"), tour_scenario, lambda: self._app.tour_stops]
+        if self._app.view in ("start", TOUR):
+            self._jobs += _imports("steps.walk", "steps.screen")
+        self._jobs.append(self._app.stepping.build)
+        self._jobs += _imports("board.start", "screens.palette", "screens.settings", "comparison", "board.lecture")
+        self._continue_in(PAUSE_BETWEEN_JOBS)
+
+    def put_first(self, job: Job) -> None:
+        self._jobs.appendleft(job)
+        self.give_way()
+
+    def give_way(self) -> None:
+        """Call this when the user presses a key or clicks."""
+        self._continue_in(PAUSE_AFTER_KEY)
+
+    @property
+    def has_jobs(self) -> bool:
+        return bool(self._jobs)
+
+    async def run_next_job(self) -> None:
+        if not self.has_jobs:
+            return  # This call was already on its way when its timer was replaced.
+        job = self._jobs.popleft()
+        with suppress(BadInput):  # The screen that needs the result reports the mistake, if it is ever opened.
+            result = job()
+            if isawaitable(result):
+                await result
+        self._continue_in(PAUSE_BETWEEN_JOBS)
+
+    def _continue_in(self, seconds: float) -> None:
+        if self._timer is not None:
+            self._timer.stop()
+        if self.has_jobs and not self._app.is_headless:
+            self._timer = self._app.set_timer(seconds, self.run_next_job)

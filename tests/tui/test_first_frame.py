@@ -1,0 +1,93 @@
+"""The first frame of `play` waits only for what it shows, and the rest is loaded while the user reads.
+
+Some of these tests look at the modules of a new process, so this module imports nothing of the package at its top.
+"""
+
+import asyncio
+import subprocess
+import sys
+from pathlib import Path
+from unittest.mock import patch
+
+import pytest
+from textual.app import App
+
+from tests.alone import REPO
+
+NEVER_IN_FIRST_FRAME = (
+    "check",
+    "protocols.raft",  # the tour's protocol
+    "protocols.multi_paxos",
+    "tui.board.lecture",
+    "tui.board.tour",
+    "tui.comparison",
+    "tui.screens.palette",
+    "tui.steps.screen",
+)
+
+
+def loaded() -> set[str]:
+    return {name.removeprefix("consensus_lab.") for name in sys.modules if name.startswith("consensus_lab.")}
+
+
+def check_start(story: str, last_story: str, protocol: str, settings: str) -> None:
+    """Run `play` in this process, which must be new, and look at it after its first frame and after the preloading.
+
+    `last_story` is the one that the settings remember. `protocol` is the package that the first key will need.
+    """
+    from consensus_lab.cli import main
+    from consensus_lab.scenarios import scenario
+    from consensus_lab.steps.preferences import Preferences
+
+    preferences = Preferences(Path(settings))
+    preferences.remember("story", last_story)
+
+    async def look(app) -> None:
+        async with app.run_test(size=(120, 40)) as pilot:
+            await pilot.pause()
+            assert "q leave" in app.screen.canvas.sheet.plain()
+            assert not loaded().intersection(NEVER_IN_FIRST_FRAME), loaded().intersection(NEVER_IN_FIRST_FRAME)
+            read_stories = {call.args[1] for call in read_script.call_args_list}
+            assert len(read_stories) <= 1, read_stories  # The app always has one story open, even below the start page.
+            assert not app.stepping.query("Pane")
+            assert story or not app.board.canvas.sheet.lines, "the start page hides the board"
+
+            while app.preloader.has_jobs:
+                await app.preloader.run_next_job()
+            before_key = loaded()
+            await pilot.press("e" if story else "enter")
+            assert not {name for name in loaded() - before_key if name.startswith("tui.")}
+            assert f"protocols.{protocol}" in before_key
+
+    with (
+        patch.object(scenario, "read_script", wraps=scenario.read_script) as read_script,
+        patch.object(Preferences, "of_user", lambda: preferences),
+        patch.object(App, "run", lambda app: asyncio.run(look(app))),
+        patch("consensus_lab.cli.play.require_screen"),
+    ):
+        main(["play", story] if story else ["play"], standalone_mode=False)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(
+    ("story", "last_story", "protocol"),
+    [("", "", "raft"), ("", "three-phase-commit/commits", "three_phase_commit"), ("paxos/duel", "", "paxos")],
+    ids=["the path", "a chapter of stories", "a story"],
+)
+def test_the_checker_and_unopened_stories_are_left_out_and_the_next_screen_follows(
+    story, last_story, protocol, tmp_path
+):
+    program = f"import sys; from {__name__} import check_start; check_start(*sys.argv[1:])"
+    command = [sys.executable, "-c", program, story, last_story, protocol, str(tmp_path / "screen.json")]
+    done = subprocess.run(command, cwd=REPO, capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.parametrize("name", ["tour", "two-phase-commit/commits", "paxos/duel"])
+def test_a_list_has_the_title_and_the_summary_of_the_story_itself(name):
+    from consensus_lab.board.tour import tour_scenario
+    from consensus_lab.scenarios.scenario import load_scenario
+    from consensus_lab.tui.screens.catalogue import about
+
+    story = tour_scenario() if name == "tour" else load_scenario(name)
+    assert about(name) == (story.title, story.summary)
