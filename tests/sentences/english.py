@@ -421,13 +421,22 @@ def _said(call: ast.Call, constants: dict[str, ast.expr]) -> Iterator[str]:
             ),
             [said, *_],
         ) | ast.Call(ast.Attribute(ast.Name("trial"), "require"), [_, said, *_]):
-            match constants.get(said.id) if isinstance(said, ast.Name) else said:
-                case ast.Constant(str(text)):
-                    yield text
-                case ast.IfExp(_, ast.Constant(str(one)), ast.Constant(str(other))):
-                    yield from (one, other)
+            yield from _texts_of(said, constants)
         case ast.Call(ast.Name("counted"), [_, ast.Constant(str(thing))]):
             yield f"{{count}} {thing}s"
+
+
+def _texts_of(value: ast.expr, constants: dict[str, ast.expr]) -> Iterator[str]:
+    """The texts that an expression may have as its value, through any number of variables and conditions."""
+    match value:
+        case ast.Constant(str(text)):
+            yield text
+        case ast.IfExp(_, one, other):
+            yield from _texts_of(one, constants)
+            yield from _texts_of(other, constants)
+        case ast.Name(name) if name in constants:
+            others = {key: each for key, each in constants.items() if key != name}  # as in `text = text if ... else`
+            yield from _texts_of(constants[name], others)
 
 
 def _of_zookeeper() -> Iterator[Sentence]:
