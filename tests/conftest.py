@@ -25,6 +25,7 @@ try:
     from consensus_lab.kernel.notation import without_defaults
     from consensus_lab.sim.trace_files import Filing, filing
     from tests import kinds_of_tests
+    from tests.sentences.untranslated import all_translated
 except ModuleNotFoundError as error:
     stop_for_lack_of(error.name)
 
@@ -84,6 +85,13 @@ def own_settings() -> Iterator[None]:
 
 def pytest_unconfigure() -> None:
     shutil.rmtree(SETTINGS, ignore_errors=True)
+
+
+@pytest.fixture
+def has_chinese() -> Iterator[None]:
+    """The test fails if it uses a sentence that has no Chinese translation, in whichever language it runs."""
+    with all_translated():
+        yield
 
 
 @pytest.fixture

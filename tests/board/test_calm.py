@@ -16,6 +16,8 @@ from tests.board.calm_picture import Seen, seen_on, stubs, unrest, wordy
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL, UNUSUAL_PICTURES
 from tests.board.what_if.mixes import Mixes
 
+pytestmark = pytest.mark.usefixtures("has_chinese")
+
 SIZES = [(80, 24), (100, 30), (160, 45)]
 STORIES = list(scenario_files())
 

@@ -27,7 +27,7 @@ from tests.board.true_sentences import untruths
 from tests.board.whole_picture import flaws
 from tests.narrator.readers import on_the_site, raw_values, told_in_every_way
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 
 GOLDEN = Path(__file__).parent / "golden"
 STORIES = list(scenario_files())

@@ -24,7 +24,7 @@ from consensus_lab.zookeeper.teaching.recordings.following import Following
 from tests.board.svg.reading import faults_of
 from tests.board.whole_picture import flaws
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 
 
 @cache

@@ -26,7 +26,7 @@ from consensus_lab.site.browser.live_story import LiveStory
 from tests.board.svg.reading import SEAT, Reading, faults_of, jumps_in
 from tests.site.chosen_stories import OF_EACH_SUBJECT
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 
 BRANCHES = 500
 SEEDS_IN_CI = [str(seed) for seed in range(12)]

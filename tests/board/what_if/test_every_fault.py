@@ -12,7 +12,7 @@ from tests.board.true_sentences import untruths
 from tests.board.what_if import every_fault, promises
 from tests.board.what_if.every_fault import Proof, summary
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 
 
 @each_protocol_in_ci

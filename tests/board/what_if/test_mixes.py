@@ -11,7 +11,7 @@ from tests.board.what_if import every_fault
 from tests.board.what_if.every_fault import Proof, branch_at, inject
 from tests.board.what_if.mixes import BOARDS, Mixes, is_right
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 
 
 @pytest.mark.soak(

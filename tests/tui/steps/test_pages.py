@@ -27,6 +27,7 @@ from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.progress import Place, Progress, learners_units
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.walk import Part, Walk
+from tests.sentences.untranslated import english_phrases
 
 LESSON = find_lesson("two-phase-commit")
 
@@ -88,8 +89,9 @@ def all_that_can_be_seen(sheet: Sheet) -> str:
 
 
 @pytest.mark.soak(
-    in_ci=["zh-01_two_phase_commit", "zh-tree"], covering="a protocol and a shell, in the language with wide characters"
+    in_ci=[f"zh-{unit.name}" for unit in learners_units()], covering="every step and turn, with its translations"
 )
+@pytest.mark.usefixtures("has_chinese")
 @pytest.mark.parametrize("unit", learners_units(), ids=lambda unit: unit.name)
 @pytest.mark.parametrize("language", ["en", "zh"])
 def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, unit: Unit):
@@ -100,6 +102,8 @@ def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, unit: U
                 shown = all_that_can_be_seen(step_page(walk, 80, 24))
                 for text in texts_of(walk):
                     assert letters(text) in letters(shown), (step.name, shown)
+                if language == "zh" and (walk.page or walk.part is Part.TURN):  # The other pages may show code.
+                    assert not english_phrases(shown), step.name
 
 
 def test_the_rule_and_the_verdicts_stay_covered_until_the_turn_is_answered_or_skipped():
