@@ -93,7 +93,9 @@ def all_said(deck):
 
 def test_a_message_on_a_connection_is_lost_with_it():
     deck = branch("transactions/commits", 6, rounds=0)
-    (offer,) = losses(SimpleNamespace(world=deck.world(deck.last), deck=deck, at=deck.last)).entries
+    at = deck.last
+    model = SimpleNamespace(world=deck.world(at), deck=deck, at=at, slide=deck.slide(at), shows_diagram=False)
+    offer = losses(model).entries[-1]
     inject(deck, offer.choice)
     assert "loses the connection to t1" in deck.sentence(deck.last)
 

@@ -42,10 +42,13 @@ from consensus_lab.sim.faults import Wipe, while_sending, why_never_fails
 from consensus_lab.sim.moves import distinct
 from consensus_lab.sim.network import Envelope
 from consensus_lab.tui.board.model import AHEAD, BoardModel
+from consensus_lab.tui.describe import branch_name
 
 PAGE = 9
 """The entries that are shown together: a digit stands for each."""
 Loss = Drop | Reset
+Addressed = Envelope | Deliver
+"""A message with its sender and its receiver."""
 Fate = Callable[[Envelope, World], Choice]
 """Makes the choice with which something happens to a message in flight, such as its loss."""
 
@@ -298,35 +301,32 @@ def requests(model: BoardModel) -> Menu:
 
 
 def on_their_way(world: World) -> list[Envelope]:
-    """The messages in flight, sorted by sender and receiver, so that a menu does not depend on which was faster."""
+    """The messages in flight between nodes."""
+    sent = [envelope for envelope in distinct(world.network.flight) if envelope.sender != envelope.to]
+    return sorted(sent, key=partial(_place_of, world))
+
+
+def _place_of(world: World, sent: Addressed) -> tuple[int, int]:
+    """Messages are sorted by sender and receiver, so that a menu does not depend on which was faster."""
     place = by_digit(world).index
-    sent = (envelope for envelope in distinct(world.network.flight) if envelope.sender != envelope.to)
-    return sorted(sent, key=lambda envelope: (place(envelope.sender), place(envelope.to)))
+    return place(sent.sender), place(sent.to)
 
 
-def _arrived(model: BoardModel) -> list[Envelope]:
-    """The messages that were on their way one round ago, and are no more."""
-    if model.at == 0:
-        return []
-    still = {envelope.serial for envelope in model.world.network.flight}
-    return [envelope for envelope in on_their_way(model.deck.world(model.at - 1)) if envelope.serial not in still]
+def named(sent: Addressed) -> str:
+    return f"{sent.sender} → {sent.to} {message_text(sent.message)}"
 
 
-def named(envelope: Envelope) -> str:
-    return f"{envelope.sender} → {envelope.to} {message_text(envelope.message)}"
-
-
-def _drop(envelope: Envelope, world: World) -> Loss:
+def _drop(sent: Addressed, world: World) -> Loss:
     """A connection loses no single message: it breaks, with all that is on it."""
-    if world.network.links is Links.FIFO and not isinstance(envelope.message, Disconnected):
-        return Reset(*envelope.link)
-    return Drop(envelope.sender, envelope.to, envelope.message)
+    if world.network.links is Links.FIFO and not isinstance(sent.message, Disconnected):
+        return Reset(sent.sender, sent.to)
+    return Drop(sent.sender, sent.to, sent.message)
 
 
-def waiting_for_disks(model: BoardModel, world: World, fate: Fate) -> Iterator[tuple[str, Offer]]:
-    """The name and an offer of this fate for each message that leaves as soon as its sender's disk has written.
+def waiting_for_disks(model: BoardModel, world: World, fate: Fate) -> Iterator[tuple[Envelope, Offer]]:
+    """Each message that leaves as soon as its sender's disk has written, with an offer of this fate for it.
 
-    Such a message may leave and arrive within the next round, so this is the only moment to choose its fate.
+    Such a message may leave and arrive within the next round, so it is never seen in flight.
     """
     for node, machine in world.machines.items():
         if not (machine.running and machine.unwritten):
@@ -339,14 +339,52 @@ def waiting_for_disks(model: BoardModel, world: World, fate: Fate) -> Iterator[t
             if choice.refusal(after) is None:
                 text = tr("{message} (once the disk has written)", message=named(envelope))
                 experiment = Experiment(str(choice), choices=(str(sync), str(choice)))
-                yield named(envelope), Offer(text, partial(model.try_out, experiment))
+                yield envelope, Offer(text, partial(model.try_out, experiment))
 
 
-def _losable(model: BoardModel, world: World) -> dict[str, Offer]:
-    """An offer for each message that can be lost in this world, by the name of the message."""
-    offers = [Offer(named(envelope), _drop(envelope, world)) for envelope in on_their_way(world)]
-    in_flight = {offer.text: offer for offer in possible(world, offers)}
-    return in_flight | dict(waiting_for_disks(model, world, _drop))
+def _losable(model: BoardModel, world: World) -> dict[str, tuple[Envelope, Offer]]:
+    """Each message that can be lost in this world and the offer to do so, by the name of the message."""
+    offers = [(envelope, Offer(named(envelope), _drop(envelope, world))) for envelope in on_their_way(world)]
+    offers = [(envelope, offer) for envelope, offer in offers if possible(world, [offer])]
+    offers += waiting_for_disks(model, world, _drop)
+    return {named(envelope): (envelope, offer) for envelope, offer in offers}
+
+
+def _arrivals(model: BoardModel) -> list[Deliver]:
+    """The deliveries between nodes in the round in sight. Equal ones are listed once."""
+    choices = [model.deck.steps[number].choice for number in model.deck.rounds[model.at].numbers]
+    deliveries = [choice for choice in choices if isinstance(choice, Deliver) and choice.sender != choice.to]
+    by_name = {named(delivery): delivery for delivery in deliveries}
+    return sorted(by_name.values(), key=partial(_place_of, model.world))
+
+
+def _lost_instead(model: BoardModel, delivery: Deliver, text: str) -> list[Offer]:
+    """The offer to go back one round, and to lose a message of the round in sight. Empty if that is impossible.
+
+    The message may not have left yet at that time. Then the branch begins with the steps that send it.
+    """
+    deck = model.deck
+    before = deck.world(model.at - 1)
+    loss = _drop(delivery, before)
+    steps_of_round = [deck.steps[number].choice for number in deck.rounds[model.at].numbers]
+    for candidates in ([Sync(delivery.sender)], steps_of_round):
+        world = before
+        sending: list[Choice] = []
+        for choice in candidates:
+            if _is_in_flight(delivery, world) or choice.refusal(world) is not None:
+                break
+            world = world.take(choice)
+            sending.append(choice)
+        if _is_in_flight(delivery, world) and loss.refusal(world) is None:
+            if not sending:
+                return [Offer(text, loss, back=1)]
+            experiment = Experiment(branch_name(loss), choices=tuple(map(str, [*sending, loss])))
+            return [Offer(text, partial(model.try_out, experiment, back=1))]
+    return []
+
+
+def _is_in_flight(sent: Addressed, world: World) -> bool:
+    return world.network.find(sent.sender, sent.to, sent.message) is not None
 
 
 def _lost_already() -> None:
@@ -363,24 +401,46 @@ def _why_nothing_is_lost(world: World, usual_reason: str) -> str:
 
 
 def losses(model: BoardModel) -> Menu:
-    """The messages on their way or about to leave. If there are none, those of the round in sight can be lost."""
-    world = model.world
-    losable = _losable(model, world)
-    if not losable:
-        arrived = [Offer(named(envelope), _drop(envelope, world), back=1) for envelope in _arrived(model)]
-        world_before = model.deck.world(max(model.at - 1, 0))
-        title = tr("Go back one round, and lose which message?")
-        return Menu(
-            title, possible(world_before, arrived), _why_nothing_is_lost(world, tr("No message can be lost now."))
-        )
+    """The messages of the round in sight, and then the others that are on their way or about to leave."""
+    arrows = model.slide.scene.arrows
+    on_the_way = _losses_on_the_way(model, arrows)
+    entries = []
+    for delivery in _arrivals(model):
+        is_on_board = any(_stands_for(arrow, delivery) for arrow in arrows)
+        is_in_diagram = model.shows_diagram and not is_heartbeat(delivery.message)
+        if is_on_board or is_in_diagram or not on_the_way:
+            entries += _lost_instead(model, delivery, tr("{message} (arrived)", message=named(delivery)))
+    entries += on_the_way
 
+    nothing = _why_nothing_is_lost(model.world, tr("No message can be lost now."))
+    if model.world.network.links is Links.FIFO:
+        return Menu(tr("Lose which message? Its connection breaks, as in TCP."), entries, nothing)
+    return Menu(tr("Lose which message?"), entries, nothing)
+
+
+def _losses_on_the_way(model: BoardModel, arrows: Sequence[Arrow]) -> list[Offer]:
+    """The offers for the messages that have not arrived yet. Those that have one of these `arrows` come first."""
+    losable = _losable(model, model.world)
+    if not losable:
+        return []
     # Messages that the viewer has just lost keep their places, so that the digits of the others stay the same.
-    earlier_names = _losable(model, _world_before_losses(model))
-    lost = {name: Offer(marked(name, is_refused=True), _lost_already) for name in earlier_names}
-    entries = list((lost | losable).values())
-    if world.network.links is Links.FIFO:
-        return Menu(tr("Lose which message? Its connection breaks, as in TCP."), entries)
-    return Menu(tr("Lose which of the messages in flight?"), entries)
+    earlier = _losable(model, _world_before_losses(model))
+    lost_kinds = {type(envelope.message) for name, (envelope, _) in earlier.items() if name not in losable}
+    of_this_round, of_earlier_rounds, undrawn = [], [], []
+    for name, (envelope, offer) in (earlier | losable).items():
+        entry = offer if name in losable else Offer(marked(name, is_refused=True), _lost_already)
+        own_arrows = [arrow for arrow in arrows if _stands_for(arrow, envelope)]
+        if type(envelope.message) in lost_kinds or any(not arrow.is_earlier for arrow in own_arrows):
+            of_this_round.append(entry)
+        elif own_arrows:
+            of_earlier_rounds.append(entry)
+        else:
+            undrawn.append(entry)
+    return [*of_this_round, *of_earlier_rounds, *undrawn]
+
+
+def _stands_for(arrow: Arrow, sent: Addressed) -> bool:
+    return (arrow.sender, arrow.to, arrow.kind) == (sent.sender, sent.to, type(sent.message))
 
 
 def _world_before_losses(model: BoardModel) -> World:
@@ -414,10 +474,10 @@ def of_arrow(model: BoardModel, arrow: Arrow) -> Menu:
     """After a click on an arrow."""
     link = (arrow.sender, arrow.to)
     entries = []
-    for envelope in _arrived(model):
-        if envelope.link == link:
-            text = tr("go back one round, and lose {message}", message=named(envelope))
-            entries += possible(model.deck.world(model.at - 1), [Offer(text, _drop(envelope, model.world), back=1)])
+    for delivery in _arrivals(model):
+        if (delivery.sender, delivery.to) == link:
+            text = tr("go back one round, and lose {message}", message=named(delivery))
+            entries += _lost_instead(model, delivery, text)
     for envelope in on_their_way(model.world):
         if envelope.link == link:
             again = Duplicate(envelope.sender, envelope.to, envelope.message)

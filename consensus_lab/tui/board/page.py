@@ -211,7 +211,7 @@ def _keys(model: BoardModel, width: int) -> Sheet:
     keys += [
         (4 if needs_requests else 1, tr("d less") if model.details else tr("d details"), "details"),
         (1, tr("c crash"), "menu('crashes')"),
-        (5 if needs_requests else 3, tr("x lose"), "menu('losses')"),
+        (1, tr("x lose"), "menu('losses')"),
         (1, tr("h heal"), "heal") if model.world.network.cuts else (3, tr("P split"), "menu('splits')"),
         (2 if needs_requests else 6, tr("s submit"), "menu('requests')"),
         (2, tr("w what if"), "menu('what_if')"),

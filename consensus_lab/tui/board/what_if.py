@@ -192,9 +192,9 @@ def _messages(kind: type[OfEnvelope], model: BoardModel) -> Menu:
         return kind(envelope.sender, envelope.to, envelope.message)
 
     in_flight = [Offer(named(envelope), fate(envelope, world)) for envelope in on_their_way(world)]
-    waiting = dict(menus.waiting_for_disks(model, world, fate))
+    waiting = [offer for _, offer in menus.waiting_for_disks(model, world, fate)]
     nothing = tr("No message can arrive now." if in_flight else "No message is in flight.")
-    return Menu(tr("Which message?"), [*possible(world, in_flight), *waiting.values()], nothing)
+    return Menu(tr("Which message?"), [*possible(world, in_flight), *waiting], nothing)
 
 
 def _links(model: BoardModel) -> Menu:
