@@ -13,6 +13,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.board.legend import marks
 from consensus_lab.board.slide import Arrow, Bubble, Card, Frame, Scene, SideVerdict, Slide
 from consensus_lab.board.terminal import draw
+from consensus_lab.board.terminal.arrows import TIPS
 from consensus_lab.board.terminal.canvas import Canvas, Span
 from consensus_lab.board.text import width_of, wrapped
 from consensus_lab.presentation.picture import (
@@ -203,9 +204,21 @@ def test_everyone_to_everyone_is_one_bar_unless_a_message_is_lost():
     assert "✗" in text
 
 
-def test_a_lost_answer_is_marked_although_it_shares_its_tip_with_one_that_has_arrived():
-    drawing = drawn(row_of("x"), arrows=(message("n2", "n1"), message("n3", "n1", "lost")), cards=(LEADER, *CARDS[1:]))
-    assert row_with(drawing, "✗") == row_with(drawing, "n3")
+@pytest.mark.parametrize("is_faint", [False, True])
+@pytest.mark.parametrize(
+    ("fate", "other_fate"),
+    [
+        *[("lost", other) for other in ("arrived", "refused", "flying", "held")],
+        *[("held", other) for other in ("arrived", "refused", "flying")],
+        ("refused", "arrived"),
+    ],
+)
+def test_an_answer_that_fails_is_marked_on_its_own_branch_and_not_at_the_common_tip(fate, other_fate, is_faint):
+    arrows = (message("n2", "n1", other_fate)._replace(is_faint=is_faint), message("n3", "n1", fate))
+    rows = drawn(row_of("x"), arrows=arrows, cards=(LEADER, *CARDS[1:])).plain().splitlines()
+    sign = TIPS[fate][0]
+    (marked,) = [row for row in rows if re.search(rf"[━╌─)]{sign}|{sign}[━╌─(]", row)]
+    assert "n3" in marked
 
 
 def test_the_canvas_refuses_to_cover_anything():

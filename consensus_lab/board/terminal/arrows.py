@@ -383,9 +383,9 @@ def _ends_in_tear(wire: Wire, stage: WiringSpace) -> bool:
 
 
 def _draw_tips(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire], travel: float) -> None:
-    """The tip of each wire. Where answers share one, a fate that it does not tell stands beside the token."""
+    """The tip of each wire. Where answers share one, a fate that it does not tell stands on their branches."""
     tip_fates: dict[Cell, str] = {}
-    for wire in sorted(net, key=lambda wire: (wire.arrow.is_faint, list(TIPS).index(wire.arrow.fate))):
+    for wire in sorted(net, key=lambda wire: (list(TIPS).index(wire.arrow.fate), wire.arrow.is_faint)):
         arrow = wire.arrow
         if arrow.kind in (TwoWayCut, Repair) or not _is_at_rest(arrow, travel):
             continue
@@ -396,12 +396,17 @@ def _draw_tips(canvas: Canvas, stage: WiringSpace, scene: Scene, net: list[Wire]
             direction = _direction(*wire.path[-2:]) if len(wire.path) > 1 and not stage.is_above_box(tip) else "d"
             sign = TIPS[arrow.fate]["rlud".index(direction)]
             canvas.write(*tip, Span(sign, tone, bold=True, filled=_ends_in_tear(wire, stage)))
-        elif tip_fates[tip] != arrow.fate and arrow.fate in TIP_TONES and wire.token_at is not None:
-            x, y = wire.token_at
-            mark = Span(TIPS[arrow.fate][0], tone, bold=True)
-            for beside in ((x - 1, y), (x + width_of(wire.token), y)):
-                if beside in wire.path and canvas.write_if_unused(*beside, mark):
-                    break
+        elif tip_fates[tip] != arrow.fate and arrow.fate in TIP_TONES:
+            _mark_branch(canvas, wire, net, Span(TIPS[arrow.fate][0], tone, bold=True))
+
+
+def _mark_branch(canvas: Canvas, wire: Wire, net: list[Wire], mark: Span) -> None:
+    """Write a mark on the part of a wire that no other one shares, just past its token if there is room."""
+    shared = {cell for other in net if other is not wire for cell in other.path}
+    token = wire.path.index(wire.token_at) if wire.token_at in wire.path else 0
+    for cell in (*wire.path[token:], *reversed(wire.path[:token])):
+        if cell not in shared and canvas.write_if_unused(*cell, mark):
+            return
 
 
 def _draw_directions(canvas: Canvas, wires: Sequence[Wire]) -> None:
