@@ -957,12 +957,15 @@ MOST_NAMED = 3
 
 
 def next_timer(world: World, picker: Seeded) -> str:
-    """Describe the timer that runs out first, unless a message stops it before. Empty if no timer is running."""
-    timers = [
-        (due, choice)
-        for due, choice in picker.agenda(world)
-        if isinstance(choice, Fire) and _timer_text(choice, world)  # one without a text will do nothing
-    ]
+    """Describe the timer that runs out first, if the nodes wait for nothing else. Empty if no timer is running.
+
+    While a message or a write is on its way, the timer rarely concerns the next round, and would only distract.
+    """
+    agenda = picker.agenda(world)
+    fires = [(due, choice) for due, choice in agenda if isinstance(choice, Fire)]
+    if len(fires) < len(agenda):
+        return ""
+    timers = [(due, fire) for due, fire in fires if _timer_text(fire, world)]  # one without a text will do nothing
     if not timers:
         return ""
     first_due, first = timers[0]

@@ -59,6 +59,6 @@ async def test_details_are_one_key_away_and_stay_on_a_branch() -> None:
         await burst(app, pilot, "d")
         assert "RequestVote" in screen_text(app)
         await burst(app, pilot, "c", "1")
-        assert "next timer" in screen_text(app)
+        assert (app.rounds.in_the_story, app.rounds.slide.scene.details) == (False, True)
         await burst(app, pilot, "d")
-        assert "next timer" not in screen_text(app)
+        assert not app.rounds.slide.scene.details

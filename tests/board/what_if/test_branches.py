@@ -54,6 +54,19 @@ def test_heartbeats_are_one_round_that_ends_before_the_timeout():
     assert not deck.scene(deck.last - 2).timer
 
 
+def test_the_next_timer_is_named_only_when_nothing_is_in_flight():
+    deck = branch("two-phase-commit/commits", 2, "drop p1 -> coordinator Yes(T1)", rounds=0)
+    assert deck.world(deck.last).network.flight
+    assert not deck.scene(deck.last, details=True).timer
+    assert "the wait for votes" in gone_on(deck, 1).scene(deck.last).timer
+
+
+def test_a_message_that_cannot_arrive_does_not_hide_the_next_timer():
+    deck = branch("two-phase-commit/commits", 1, "pause p1", rounds=2)
+    assert deck.world(deck.last).network.flight
+    assert "the wait for votes" in deck.scene(deck.last).timer
+
+
 def test_an_election_takes_its_rounds():
     deck = branch("zab/normal", END, "crash n3", rounds=3)
     assert not leaders(deck)

@@ -75,7 +75,8 @@ def test_every_timer_of_our_protocols_has_words():
             timers.add(timer)
             assert hasattr(timer, "on_clock"), f"{timer.__module__} needs a line shown({name}, on_clock=...)"
     assert len(timers) > 10
-    assert scenes(free("two-phase-commit", 1))[-1].timer == "the wait for votes at the coordinator, in 2 s"
+    waiting = free("two-phase-commit", "pause p1", "pause p2", 1)
+    assert scenes(waiting)[-1].timer == "the wait for votes at the coordinator, in 2 s"
 
 
 def test_a_lease_that_ended_during_a_pause_is_not_drawn():
