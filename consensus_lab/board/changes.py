@@ -19,7 +19,6 @@ from consensus_lab.board.slide import Card, NodeEvent, Scene, in_order
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
-    PENCIL,
     Board,
     Chip,
     Column,
@@ -131,7 +130,7 @@ def rows_with_saved_boxes(old: Board, new: Board) -> set[str]:
 def _boxes(grid: Grid, *looks: str) -> Counter[tuple[str, str]]:
     """Count the boxes that have one of these looks, by their row and their text."""
     cells = grid.cells.items()
-    return Counter((row, chip.text.removeprefix(f"{PENCIL} ")) for (row, _), chip in cells if chip.look in looks)
+    return Counter((row, chip.text) for (row, _), chip in cells if chip.look in looks)
 
 
 def with_ending_phase(scene: Scene, old: Board | None, steps: Sequence[WorldStep]) -> Scene:
@@ -347,8 +346,7 @@ def _has_fired(watch: Watch, old: Tree, new: Tree, drawn: Mapping[Path, Item]) -
         events_before = (old.notified or {}).get(watch.node, 0)
         if new.notified.get(watch.node, 0) <= events_before:
             return False
-    # A pencil marks what is only in memory so far.
-    waits_for_disk = any(item.chip.text.startswith(PENCIL) for item in drawn.values())
+    waits_for_disk = any(item.chip.unsaved for item in drawn.values())
     if waits_for_disk:
         return False
     all_paths = {*old.items, *new.items}

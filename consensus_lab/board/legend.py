@@ -65,7 +65,6 @@ def marks() -> dict[str, Mark]:
         "belief": Mark("☆", "red", tr("a node only believes that it is the leader, or that it holds a lock")),
         "down": Mark("✗", "red", tr("with a word: a node is down, or something has failed")),
         "paused": Mark("‖", "amber", tr("a node is paused: it does nothing, and forgets nothing")),
-        "writing": Mark(PENCIL, "amber", tr("a write that is not on disk yet: a crash would lose it")),
         "gone": Mark("╎✗╎", "red", tr("a box that was removed in this round")),
         "group": Mark("║ ║", "ink", tr("a group of nodes, such as a majority; a dashed frame is hypothetical")),
         "watches": Mark("◉", "blue", tr("a client watches this znode")),

@@ -52,6 +52,7 @@ from consensus_lab.presentation.picture import (
     Tone,
     Tree,
     tone_of,
+    unwritten,
 )
 from consensus_lab.presentation.server_logs import Logs, logs_of
 from consensus_lab.scenarios.catalogue import protocol
@@ -330,7 +331,7 @@ def _disk_column(view: View, rows: tuple[Address, ...]) -> tuple[Column, dict[Ad
     if any(journals.values()):
         logs = logs_of(view, rows)
         if any(logs.disk.values()):
-            return _log_column(logs, rows)
+            return _log_column(view, logs, rows)
     chips = {}
     for node, records in journals.items():
         if records:
@@ -339,7 +340,7 @@ def _disk_column(view: View, rows: tuple[Address, ...]) -> tuple[Column, dict[Ad
     return Column(Chip(tr("its disk holds"), "grey")), chips
 
 
-def _log_column(logs: Logs, rows: tuple[Address, ...]) -> tuple[Column, dict[Address, Chip]]:
+def _log_column(view: View, logs: Logs, rows: tuple[Address, ...]) -> tuple[Column, dict[Address, Chip]]:
     """Show each server's entry at the first index where the logs differ. A server without one shows its last entry."""
     differing_indexes = logs.differing  # the positions at which two logs have different entries, in ascending order
     chips = {}
@@ -350,7 +351,7 @@ def _log_column(logs: Logs, rows: tuple[Address, ...]) -> tuple[Column, dict[Add
         last_index = max(log)
         has_differing_entry = bool(differing_indexes) and differing_indexes[0] in log
         index = differing_indexes[0] if has_differing_entry else last_index
-        chip = logs.chip(node, index)
+        chip = logs.chip(node, index, is_writing=bool(unwritten(view, node)))
         ellipsis = " …" if index < last_index else ""
         chips[node] = chip._replace(text=f"[{index}] {chip.text}{ellipsis}")
     foot = Chip(tr("differ"), "amber") if differing_indexes else Chip()

@@ -88,3 +88,8 @@ def name_in(label: str) -> str:
     """The name of the message in a label such as ``Ack 5 0`` or ``Ack(epoch=5, index=0)``."""
     first_word = label.partition(" ")[0]
     return first_word.partition("(")[0] if "=" in first_word else first_word
+
+
+def without_remark(text: str) -> str:
+    """A text up to its first parenthesis."""
+    return text.partition(" (")[0].partition("（")[0]

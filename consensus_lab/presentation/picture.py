@@ -30,7 +30,7 @@ Rank = Literal["member", "contender", "leader"]
 
 COLOUR_WORD = re.compile(r"(?<![A-Za-z0-9_])(red|blue|green|teal)(?![A-Za-z0-9_])")
 PENCIL = "✎"
-"""Marks what a node has only in its memory so far."""
+"""Marks a record that has reached the disk, in a sequence diagram."""
 QUIET = "quiet"
 """The phase of messages and timers that get no round of their own, such as pings."""
 
@@ -54,6 +54,7 @@ class Chip(NamedTuple):
     topic: str = ""  # the idea that a reader must know to understand it, such as "term"; see `Board.details`
     label_topic: str = ""  # until this idea is introduced, the chip is drawn without its label
     settled: bool = False  # it has become solid in this round, with the same text; set for the renderers
+    unsaved: bool = False  # it is only in memory; set by `not_on_disk`
 
 
 class Tally(NamedTuple):
@@ -371,13 +372,16 @@ def unwritten(view: View, node: Address) -> tuple[Any, ...]:
     return tuple(machines[node].unwritten) if machines else ()
 
 
-def not_on_disk(chip: Chip) -> Chip:
+def not_on_disk(chip: Chip, *, is_writing: bool = True) -> Chip:
     """Restyle a chip for a value that is only in memory, so that a crash can still undo it.
 
-    It gets a pencil and turns amber, and its box is dashed, so that it does not look like a final result.
+    It says "writing", or "unsaved" if a faulty rule has not even begun to write it. It also turns amber, and its box is
+    dashed, so that it does not look like a final result.
     """
-    look: Look = "plain" if chip.look == "plain" else "dashed"
-    return Chip(f"{PENCIL} {chip.text}", "amber", look, chip.joins)
+    state = tr("writing") if is_writing else tr("unsaved")
+    if chip.look == "plain":
+        return Chip(tr("{fact} ({state})", fact=chip.text, state=state), "amber", joins=chip.joins, unsaved=True)
+    return Chip(chip.text, "amber", "dashed", chip.joins, label=state, unsaved=True)
 
 
 def restored(view: View, address: Address) -> Process:

@@ -18,7 +18,7 @@ from consensus_lab.kernel.display import NOTHING, brief
 from consensus_lab.kernel.invariant import View
 from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
-from consensus_lab.presentation.picture import PENCIL, Chip, not_on_disk, restored
+from consensus_lab.presentation.picture import Chip, not_on_disk, restored
 
 Fields = dict[str, Any]
 """The state of a server, by the names of its fields. The values are arbitrary, because a student has chosen them."""
@@ -57,15 +57,15 @@ class Logs(NamedTuple):
                 differing.append(index)
         return differing
 
-    def chip(self, server: Address, index: int) -> Chip:
-        """The box that shows a server's entry at this index. An entry that is only in memory follows a pencil sign."""
+    def chip(self, server: Address, index: int, *, is_writing: bool) -> Chip:
+        """The box that shows a server's entry at this index. It says so if the entry is only in memory."""
         newest = Chip(_entry_text(self.of(server)[index]), "grey")
         if index not in self.disk[server]:
-            return not_on_disk(newest)
+            return not_on_disk(newest, is_writing=is_writing)
         durable = _entry_text(self.disk[server][index])
         if durable == newest.text:
             return newest
-        return Chip(f"{durable} {PENCIL} {newest.text}", "amber")
+        return not_on_disk(Chip(f"{durable} → {newest.text}"), is_writing=is_writing)
 
 
 # -- the state of a server ---------------------------------------------------------------------------------------------

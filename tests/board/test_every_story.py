@@ -34,7 +34,7 @@ STORIES = list(scenario_files())
 LINE = 78
 WORD = re.compile(r"[A-Za-z0-9_]+")
 OF_THE_RENDERER = """
-    client more owner watched by notifies for lost stuck network split the is cut nodes says thinks in both not on disk
+    client more owner watched by notifies for lost stuck network split the is cut nodes says thinks in both on writing
     everyone to messages enough too few and rest needs a larger window new changed deleted just now
     some links are still yet crashes flight rejected at filled outlined dashed box no room drawn quorums
     this side has link works way message earlier leader broke from as before
@@ -97,7 +97,7 @@ def missing_timers(slide, picture):
     """Each timer must be a bar in the lane of its node."""
     body = slide.scene.board.body
     for (node, _), chip in body.cells.items() if isinstance(body, Grid) else ():
-        lane = next((line for line in picture.splitlines() if re.search(rf"[│┃╎▐\[][ ★]*{node}[✎ ]", line)), "")
+        lane = next((line for line in picture.splitlines() if re.search(rf"[│┃╎▐\[][ ★]*{node} ", line)), "")
         if chip.gauge is not None and not re.search("[█▏▎▍▌▋▊▉·]{4}", lane):
             yield f"the timer of {node} is not in sight"
 
@@ -106,6 +106,8 @@ def faults_of(slide):
     drawing = draw(slide, 80, 24, keys="q")
     text = drawing.plain()
     yield from flaws(slide)
+    if PENCIL in text:
+        yield "the pencil means 'saved to disk', and belongs to the sequence diagram"
     if len(wrapped(slide.narration, LINE)) > 2:
         yield f"the narration has more than two lines: {slide.narration}"
     if not 0 < len(wrapped(slide.sentence, LINE)) <= 2:
@@ -138,7 +140,7 @@ def unexplained(slide, picture):
     yield from (sign for sign in set(picture.translate(TO_THE_RIGHT)) if "←" <= sign < "⺀" and sign not in signs)
     looks = {chip.look for chip in slide.scene.board.legend}
     for chip in chips_of(slide.scene) if looks else ():
-        speaks_for_itself = chip.label or is_at_stake(chip) or chip.text.startswith(PENCIL)
+        speaks_for_itself = chip.label or is_at_stake(chip) or chip.unsaved
         if chip.look not in {*looks, "gone"} and not speaks_for_itself:
             yield chip
 

@@ -11,7 +11,6 @@ from consensus_lab.board import style
 from consensus_lab.board.deck import Deck, StoryNarration, deck_of
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.presentation.facts import DETAIL, RESULT, fact, told, with_articles
-from consensus_lab.presentation.picture import PENCIL
 from consensus_lab.protocols.paxos.teaching import board as paxos_board
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver, Fire
@@ -111,8 +110,9 @@ def test_the_listener_objects_to_a_false_sentence(name, at, lie):
 
 def test_a_commit_that_is_not_on_disk_is_drawn_so_and_a_crash_says_that_it_is_lost():
     deck = story("two-phase-commit/commits")
-    decisions = [deck.scene(at).board.standings["coordinator"].facts[0][:2] for at in (3, 4)]
-    assert decisions == [(f"{PENCIL} commit", "amber"), ("commit", "green")]
+    decisions = [deck.scene(at).board.standings["coordinator"].facts[0] for at in (3, 4)]
+    assert [(chip.text, chip.tone) for chip in decisions] == [("commit", "amber"), ("commit", "green")]
+    assert decisions[0].label == "writing"
     branch = crashed(deck, deck.cursor_of(3), "coordinator")
     assert branch.sentence(4) == 'The coordinator crashes, and loses what was not yet on disk: the decision "commit".'
     assert untruths(branch, 4, "The coordinator crashes.")
@@ -135,8 +135,8 @@ def claim_of(chip):
     ],
 )
 def test_no_box_depends_on_a_write_that_a_crash_can_lose(name):
-    """A box that is there after a crash only if the write has reached the disk must have had the pencil before."""
-    deck, pencils = story(name), 0
+    """A box that is there after a crash only if the write has reached the disk must have said "writing" before."""
+    deck, warnings = story(name), 0
     [board] = style.style_of(deck.start.cast).boards.values()
     for world in (step.world for step in deck.steps):
         for node, machine in world.machines.items():
@@ -147,8 +147,8 @@ def test_no_box_depends_on_a_write_that_a_crash_can_lose(name):
                 # A box that says the same when the write is lost shows an earlier write.
                 at_stake = [now[key] for key in differing if claim_of(now[key]) != claim_of(lost.get(key))]
                 assert not [chip for chip in at_stake if chip.look in ("hollow", "solid") and chip.tone != "amber"]
-                pencils += sum(PENCIL in chip.label + chip.text for chip in at_stake)
-    assert pencils
+                warnings += sum(chip.unsaved or chip.label == "writing" for chip in at_stake)
+    assert warnings
 
 
 def test_a_say_of_one_s_own_can_build_on_that_of_a_protocol(monkeypatch):

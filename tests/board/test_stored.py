@@ -48,8 +48,8 @@ def test_a_server_that_lags_does_not_differ_and_one_that_is_down_keeps_its_disk(
     assert stored_after() == stored_after(Crash("a")) == (["[1] 1 x"], "")
 
 
-def test_another_entry_at_the_same_index_is_marked_and_has_a_pencil_until_it_is_on_disk():
-    assert stored_after(Submit("b", Entry(2, "y"))) == (["[1] 1 x", "[1] ✎ 2 y"], "differ")
+def test_another_entry_at_the_same_index_is_marked_and_says_writing_until_it_is_on_disk():
+    assert stored_after(Submit("b", Entry(2, "y"))) == (["[1] 1 x", "[1] 2 y (writing)"], "differ")
     assert stored_after(Submit("b", Entry(2, "y")), Sync("b")) == (["[1] 1 x", "[1] 2 y"], "differ")
 
 

@@ -61,7 +61,7 @@ def broken_boxes(slide, drawing):
         if not taken.isdisjoint(own):
             yield f"the box of {card.name} overlaps another"
         taken |= own
-        inside = "".join(text_in(cells, box).split()).strip("╭─╮│╰╯╌╎▗▄▖▐▌▝▀▘┏━┓┃┗┛[]★✎")
+        inside = "".join(text_in(cells, box).split()).strip("╭─╮│╰╯╌╎▗▄▖▐▌▝▀▘┏━┓┃┗┛[]★")
         if inside != name_in_box(card.name).replace(" ", "") or text_in(cells, box)[0] == " ":
             yield f"the box of {card.name} shows {text_in(cells, box)!r}"
 

@@ -21,7 +21,7 @@ from consensus_lab.board.focus.event import (
     without_false_arrivals,
     without_leftovers,
 )
-from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_pencils_on_nodes
+from consensus_lab.board.focus.highlights import with_few_highlights, with_quiet_absentees, without_writing_on_nodes
 from consensus_lab.board.focus.names import with_technical_names
 from consensus_lab.board.focus.network import with_calm_network
 from consensus_lab.board.focus.words import with_few_words
@@ -74,7 +74,7 @@ def focused(scene: Scene, occasion: Occasion) -> Scene:
         (is_watched, without_false_arrivals),
         (is_watched, with_quiet_absentees),
         (is_watched, partial(_with_old_alarm_marked, earlier_alarm=occasion.earlier_alarm)),
-        (is_only_watched and occasion.is_fold, without_pencils_on_nodes),
+        (is_only_watched and occasion.is_fold, without_writing_on_nodes),
         (is_watched and occasion.is_fold, with_few_highlights),
         (is_watched and bool(occasion.asked_about), partial(with_messages_of_question, asked=occasion.asked_about)),
         (is_only_watched, without_echoes),

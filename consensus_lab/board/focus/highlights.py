@@ -42,11 +42,14 @@ def with_quiet_absentees(scene: Scene) -> Scene:
     return replace(scene, board=scene.board._replace(body=grid._replace(cells=cells)))
 
 
-def without_pencils_on_nodes(scene: Scene) -> Scene:
-    """Beside speech, a pencil stays only on a fact or in a cell, where it shows what is not on disk yet."""
+def without_writing_on_nodes(scene: Scene) -> Scene:
+    """Beside speech, a node says "writing" only if that explains a dashed box in its row."""
     if scene.bubble is None:
         return scene
-    return replace(scene, cards=tuple(card._replace(writing=False) for card in scene.cards))
+    cells = scene.board.body.cells if isinstance(scene.board.body, Grid) else {}
+    with_unsaved_box = {row for (row, _), chip in cells.items() if chip.unsaved}
+    cards = [card if card.name in with_unsaved_box else card._replace(writing=False) for card in scene.cards]
+    return replace(scene, cards=tuple(cards))
 
 
 def _count_highlights(scene: Scene) -> int:

@@ -8,8 +8,9 @@ from dataclasses import replace
 
 from consensus_lab.board.focus.bystanders import in_quiet_words
 from consensus_lab.board.slide import Card, Scene, is_at_stake
-from consensus_lab.board.text import width_of
-from consensus_lab.presentation.picture import Chip, Tally
+from consensus_lab.board.text import width_of, without_remark
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.picture import Chip, Grid, Tally
 
 MOST_LINES = 2
 SHORT_LINE = 22
@@ -39,12 +40,30 @@ def lines_of(card: Card) -> list[list[Chip] | Tally]:
     return lines
 
 
+def with_writing(card: Card, scene: Scene) -> Card:
+    """Say of a node that it is still writing, unless its words or cells say so already, or it has no line to spare."""
+    if not card.writing:
+        return card
+    facts = card.standing.facts
+    chips = [card.badge, *facts]
+    if isinstance(scene.board.body, Grid):
+        chips += [chip for (row, _), chip in scene.board.body.cells.items() if row == card.name]
+    writing = Chip(tr("writing"), "amber", unsaved=True)
+    if any(writing.text in _words_of(chip) for chip in chips):
+        return card
+    longer = card._replace(standing=card.standing._replace(facts=(*facts, writing)))
+    has_room = scene.details or len(lines_of(longer)) <= MOST_LINES
+    return longer if has_room else card
+
+
 def _words_of(chip: Chip) -> str:
     return f"{chip.label} {chip.text}".strip()
 
 
 def _width(chips: Sequence[Chip]) -> int:
-    return width_of(SEPARATOR.join(map(_words_of, chips)))
+    """The remark "(writing)" does not count, or a fact could lose its place just while it matters."""
+    texts = [without_remark(_words_of(chip)) if chip.unsaved else _words_of(chip) for chip in chips]
+    return width_of(SEPARATOR.join(texts))
 
 
 def with_few_words(scene: Scene, caption: str) -> Scene:

@@ -52,8 +52,8 @@ def _node(card: Card) -> str:
     facts = [card.badge.text or card.role, card.event, *map(_chip, card.standing.facts)]
     if card.standing.tally:
         facts.append(card.standing.tally.text)
-    if card.writing:
-        facts.append(tr("not on disk yet"))
+    if card.writing and not any(fact.unsaved for fact in card.standing.facts):
+        facts.append(tr("writing"))
     return _about(guest_name(card.name), facts)
 
 

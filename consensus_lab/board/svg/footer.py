@@ -15,7 +15,7 @@ from consensus_lab.board.svg.shapes import Box, Size, rectangle
 from consensus_lab.board.svg.symbols import boxed, disc, icon, marked
 from consensus_lab.board.svg.ways import curve
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.presentation.picture import PENCIL, Chip
+from consensus_lab.presentation.picture import Chip
 
 SAMPLE_WIDTH = 30
 SAMPLE_HEIGHT = 16
@@ -59,12 +59,6 @@ def key_of(scene: Scene, size: Size, fates: set[str], *, has_marks: bool) -> Pie
     """The last lines of a picture: what its marks mean, and how its protocol differs from the real one."""
     legend = scene.board.legend if scene.details else legend_of_cells(scene.board)
     legend = [_in_tone_of_cells(entry, scene, size) for entry in legend]
-    unwritten = tr("not on disk yet")
-    chips = [fact for card in scene.cards for fact in card.standing.facts]
-    if not any(entry.look == "dashed" for entry in legend):
-        chips += chips_of(scene)
-    if any(PENCIL in chip.label + chip.text and unwritten not in chip.text for chip in chips):
-        legend.append(Chip(f"{PENCIL} {unwritten}", "amber"))
     names: list[str] = [fate for fate in FATES_IN_KEY if fate in fates]
     if any(chip.gauge is not None for card in scene.cards for chip in card.standing.facts):
         names.insert(0, "timer")
@@ -112,8 +106,6 @@ def _in_tone_of_cells(entry: Chip, scene: Scene, size: Size) -> Chip:
 
 
 def _box_sample(chip: Chip) -> Piece:
-    if chip.text.startswith(PENCIL):  # The pencil is its own sample.
-        return Piece()
     if chip.look == "plain":
         return Piece(disc(7, 7, 4, f"solid {chip.tone}"), 14, 14)
     if chip.look in ("hollow", "solid"):  # Without its words, `boxed` would take the value red for a failure.

@@ -11,12 +11,12 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Literal, NamedTuple
 
-from consensus_lab.board.focus.words import MOST_LINES, lines_of
+from consensus_lab.board.focus.words import with_writing
 from consensus_lab.board.slide import Card, Frame, Scene
 from consensus_lab.board.svg.shapes import Box
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import PENCIL, Chip, Grid
+from consensus_lab.presentation.picture import Chip, Grid
 
 Place = Literal["ring", "wing", "lane"]
 """A node sits on the ring, faces the lanes from the left wing, or is in a lane."""
@@ -104,15 +104,7 @@ def _with_clients_on_sides(scene: Scene, partner: str) -> Scene:
 
 
 def _with_unwritten_records(scene: Scene) -> Scene:
-    """Say of a node that it is still writing, unless its words say so already or have no line to spare."""
-    cards = []
-    for card in scene.cards:
-        facts = card.standing.facts
-        is_unsaid = card.writing and not any(PENCIL in chip.text for chip in (card.badge, *facts))
-        if is_unsaid and (scene.details or len(lines_of(card)) < MOST_LINES):
-            facts = (*facts, Chip(f"{PENCIL} {tr('not on disk yet')}", "amber"))
-        cards.append(card._replace(standing=card.standing._replace(facts=facts)))
-    return replace(scene, cards=tuple(cards))
+    return replace(scene, cards=tuple(with_writing(card, scene) for card in scene.cards))
 
 
 def _with_facts_from_grid(scene: Scene) -> Scene:

@@ -11,8 +11,8 @@ from consensus_lab.board.terminal.columns import Columns
 from consensus_lab.board.terminal.feet import brace_height, foot_lines
 from consensus_lab.board.terminal.rows import LONGEST_TITLE, Rows
 from consensus_lab.board.terminal.scrolling import ELLIPSIS, Window
-from consensus_lab.board.terminal.shapes import BORDERS, Label, chip_width, draw_chip, edge, without_remark
-from consensus_lab.board.text import width_of
+from consensus_lab.board.terminal.shapes import BORDERS, Label, chip_width, draw_chip, edge
+from consensus_lab.board.text import width_of, without_remark
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Brace, Grid, Group, Limit
 

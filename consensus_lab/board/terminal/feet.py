@@ -6,8 +6,8 @@ from typing import Any
 
 from consensus_lab.board.slide import tone_in
 from consensus_lab.board.terminal.canvas import Line, Span, colored, length_of
-from consensus_lab.board.terminal.shapes import dots, labeled, names_in, tally_words, without_remark
-from consensus_lab.board.text import width_of, wrapped
+from consensus_lab.board.terminal.shapes import dots, labeled, names_in, tally_words
+from consensus_lab.board.text import width_of, without_remark, wrapped
 from consensus_lab.presentation.picture import Brace, Chip, Grid
 
 NARROW_FOOT = 11

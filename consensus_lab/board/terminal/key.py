@@ -11,10 +11,8 @@ from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legen
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.board.terminal.arrows import TIP_TONES, TIPS
 from consensus_lab.board.terminal.canvas import Area, Canvas, Span
-from consensus_lab.board.terminal.nodes import has_pencil_in_words
 from consensus_lab.board.text import width_of
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import PENCIL
 
 GAP = "   "
 
@@ -62,13 +60,11 @@ def _write_beside(canvas: Canvas, arrow: Arrow, words: str, lines: Mapping[Arrow
 
 
 def _meanings_of_boxes(scene: Scene) -> Iterator[str]:
-    has_pencil = any(chip.text.startswith(PENCIL) for chip in chips_of(scene))
-    if has_pencil or any(card.writing or has_pencil_in_words(card) for card in scene.cards):
-        yield f"{PENCIL} {tr('not on disk yet')}"
+    has_unsaved_box = any(chip.unsaved for chip in chips_of(scene))  # "writing" explains its dashes.
     # An outline means something only in contrast to a filled box.
     has_solid_box = any(chip.look == "solid" for chip in chips_of(scene))
     for chip in reversed(legend_of_cells(scene.board)):  # A legend ends with what is final, which matters most.
-        is_needed = {"solid": True, "hollow": has_solid_box, "dashed": not has_pencil}
+        is_needed = {"solid": True, "hollow": has_solid_box, "dashed": not has_unsaved_box}
         if is_needed.get(chip.look):
             yield box_in_words(chip)
 

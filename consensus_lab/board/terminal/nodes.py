@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
-from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of
+from consensus_lab.board.focus.words import MOST_LINES, SEPARATOR, lines_of, with_writing
 from consensus_lab.board.slide import FAILURE, Card, Frame, Scene, is_at_stake, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored, length_of
 from consensus_lab.board.terminal.shapes import dots, draw_box, inline, labeled, names_in, tally_words
 from consensus_lab.board.text import WORD, width_of, wrapped
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.picture import PENCIL, Chip, Grid, Tally
+from consensus_lab.presentation.picture import Chip, Grid, Tally
 
 STAR = "★"
 WIDEST_STATE = 44
@@ -44,16 +44,12 @@ def as_written(card: Card, scene: Scene) -> Card:
         card = card._replace(badge=card.badge._replace(text=text))
     if is_in_two_groups(card, scene):
         card = _with_facts(card, [Chip(tr("in both quorums"), "amber", new=True), *card.standing.facts])
-    return card
+    return with_writing(card, scene)
 
 
 def has_new_fault(card: Card) -> bool:
     """Whether a node's event is a fault or the end of one. Timeouts and writes are part of its normal work."""
     return bool(card.event) and not card.has_event("timeout", "write")
-
-
-def has_pencil_in_words(card: Card) -> bool:
-    return any(PENCIL in labeled(chip) for chip in (card.badge, *card.standing.facts))
 
 
 def _with_facts(card: Card, facts: list[Chip]) -> Card:
@@ -192,6 +188,8 @@ def caption_of(frame: Frame, index: int) -> str | None:
 
 
 def _is_needed(fact: Chip, caption: str) -> bool:
+    if fact.text == tr("writing"):  # If the caption says so too, that is enough.
+        return False
     is_mentioned = re.search(rf"(?<!\w){re.escape(fact.text)}(?!\w)", caption, re.ASCII) is not None
     return fact.new or is_at_stake(fact) or is_mentioned
 
@@ -254,7 +252,7 @@ def name_in_box(node: str) -> str:
 
 
 def box_width(names: list[str]) -> int:
-    """The width of a box in which each of these names fits, with a star and a pencil."""
+    """The width of a box in which each of these names fits, with a star."""
     if not names:
         return 0
     return max(width_of(name_in_box(name)) for name in names) + 4
@@ -279,16 +277,13 @@ def draw_node(canvas: Canvas, card: Card, box: Area, is_lit: bool = False, is_sp
     """The box of a node. `is_lit` marks a node in which two groups meet."""
     look, tone = ("heavy", "amber") if is_lit and card.status == "up" else _look_and_tone(card)
     name = name_in_box(card.name)
-    has_pencil = card.writing and not has_pencil_in_words(card)
     if card.standing.rank == "leader" and card.status != "down":
-        name = f"{STAR}{name}" if has_pencil else f"{STAR} {name}"
+        name = f"{STAR} {name}"
     if look == "solid" or is_speaking:  # The row of speech begins with the name in the same style.
         content = [Span(name, card.standing.tone, bold=True, filled=True)]
     else:
         is_faded = card.is_bystander or card.status == "down"
         content = [Span(name, "grey" if is_faded else "ink", bold=not is_faded)]
-    if has_pencil:
-        content.append(Span(PENCIL, tone if look == "solid" else "amber", filled=look == "solid"))
     draw_box(canvas, box, look, tone, content)
     canvas.spots.append(Spot(*box, card.name))
 

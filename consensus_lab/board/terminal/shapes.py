@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import FAILURE, is_at_stake, tone_in
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, centered, colored
-from consensus_lab.board.text import width_of
+from consensus_lab.board.text import width_of, without_remark
 from consensus_lab.presentation.picture import Chip, Tally
 
 
@@ -70,11 +70,6 @@ def draw_box(canvas: Canvas, area: Area, look: str, tone: str, content: Line, la
     if area.height > 1:
         canvas.write(area.left, area.top, *edge(border.top, area.width, tone, label))
         canvas.write(area.left, area.bottom - 1, *edge(border.bottom, area.width, tone))
-
-
-def without_remark(text: str) -> str:
-    """A text up to its first parenthesis."""
-    return text.partition(" (")[0].partition("（")[0]
 
 
 def draw_label(canvas: Canvas, label: Label) -> None:

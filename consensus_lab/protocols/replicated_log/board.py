@@ -19,7 +19,6 @@ from consensus_lab.presentation.facts import (
     new_decisions,
 )
 from consensus_lab.presentation.picture import (
-    PENCIL,
     Board,
     Chip,
     Column,
@@ -27,6 +26,7 @@ from consensus_lab.presentation.picture import (
     Look,
     Standing,
     tone_number,
+    unwritten,
 )
 from consensus_lab.presentation.server_logs import (
     Fields,
@@ -149,20 +149,24 @@ def _delivered_cells(
                 chip = chip._replace(label=label, label_topic="stored-entries")
             elif logs.name:  # The disk lacks this command, which always matters.
                 in_log = logs.of(server).get(index)
-                chip = chip._replace(label=_label_without_disk(label, command, in_log))
+                is_writing = bool(unwritten(view, server))
+                label = _label_without_disk(label, command, in_log, is_writing)
+                chip = chip._replace(label=label)
             cells[server, index] = chip
     return cells
 
 
-def _label_without_disk(stored: str, command: Command, entry: object) -> str:
+def _label_without_disk(
+    stored: str, command: Command, entry: object, is_writing: bool
+) -> str:
     """The label of a delivered command that is not on disk.
 
     The server's log has `entry` at that index, which is written as `stored`.
     """
-    if stored == f"{PENCIL} {name_of(command)}":
-        return PENCIL  # The box already names the command.
+    if entry == command:  # The box already names the command.
+        return tr("writing") if is_writing else tr("unsaved")
     if isinstance(entry, bytes):  # Two bare commands in one box would look alike.
-        return tr("(log: {entry})", entry=stored)
+        return tr("log: {entry}", entry=stored)
     return stored or tr("not on disk")
 
 
@@ -185,7 +189,8 @@ def _stored_chips(
         if index in indexes:
             is_on_disk = logs.disk[server].get(index) == logs.of(server)[index]
             look: Look = "hollow" if is_on_disk else "dashed"
-            chips[index] = logs.chip(server, index)._replace(look=look)
+            chip = logs.chip(server, index, is_writing=bool(unwritten(view, server)))
+            chips[index] = chip._replace(look=look)
     return chips
 
 

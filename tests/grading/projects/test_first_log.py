@@ -139,7 +139,7 @@ def test_the_board_tells_a_stored_command_from_a_delivered_one(book: Workbook):
     Path("mine.txt").write_text(LEADER_FORGETS, "utf-8")
     rounds = output_of("run", "mine.txt", "--rounds")
     assert "a1 a1" not in rounds
-    assert "(log: ✎ b1)" in rounds
+    assert "log: b1 (unsaved)" in rounds
 
 
 def test_a_scenario_that_names_the_file_as_its_protocol_is_corrected(book: Workbook):

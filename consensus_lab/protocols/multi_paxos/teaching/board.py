@@ -14,7 +14,6 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import (
-    PENCIL,
     QUIET,
     Board,
     Chip,
@@ -316,9 +315,11 @@ def _cell(
         vote = _stored_vote_like(vote, on_disk) or vote
     chip = command_chip(vote.command, "solid" if decision else "hollow", vote.ballot)
     if decision is None and vote not in on_disk:
-        if not is_contested:  # In the border, the pencil doesn't widen the column.
-            return chip._replace(look="dashed", label=PENCIL)
-        chip = not_on_disk(chip)
+        unsaved = not_on_disk(chip)
+        if not is_contested:
+            # A label would widen every column, so only the server says "writing".
+            return unsaved._replace(label="")
+        return unsaved._replace(label=f"{unsaved.label} {brief(vote.ballot)}")
     if _has_skipped(server, slot):
         return chip._replace(tone="grey", label=tr("not rerun"))
     if not is_contested:

@@ -23,6 +23,7 @@ from consensus_lab.presentation.picture import (
     not_on_disk,
     remembered,
     tone_of,
+    unwritten,
 )
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.acceptor import Acceptor
@@ -217,7 +218,9 @@ def _promise_of(view: View, address: Address, acceptor: Acceptor) -> Chip:
     # A vote is also a promise.
     on_disk = {BOTTOM, *written, *_ballots_of(view.journal(address))}
     chip = promise_chip(promised)
-    return chip if promised in on_disk else not_on_disk(chip)
+    if promised in on_disk:
+        return chip
+    return not_on_disk(chip, is_writing=bool(unwritten(view, address)))
 
 
 def lapse_of(view: View, address: Address) -> Chip | None:
@@ -292,7 +295,7 @@ def _unwritten_vote(view: View, address: Address, vote: Accept) -> Chip:
     machine = getattr(view, "machines", {}).get(address)  # only in a simulated world
     if machine is not None and not machine.unwritten:
         return chip._replace(look="dashed", label=tr("unsaved"))
-    return not_on_disk(chip)._replace(label=tr("vote"))
+    return not_on_disk(chip)
 
 
 def _forgotten_vote(view: View, address: Address, ballot: Ballot) -> Chip | None:

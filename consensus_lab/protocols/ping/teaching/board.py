@@ -108,7 +108,7 @@ def _seat_chip(view: View, server: Server, seat: str) -> Chip:
     if bookings_on_disk:
         return chip
     if seat in server.booked:
-        return not_on_disk(chip)
+        return not_on_disk(chip, is_writing=bool(unwritten(view, SERVER)))
     if seat in server.seats:
         return Chip(tr("free"), "grey")
     return Chip(tr("no such seat"), "grey")

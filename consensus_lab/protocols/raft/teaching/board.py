@@ -27,6 +27,7 @@ from consensus_lab.presentation.picture import (
     not_on_disk,
     remembered,
     restored,
+    unwritten,
 )
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.invariants import leaders
@@ -387,7 +388,8 @@ def _standing(
         rank = "contender"
         tally = _vote_tally(server)
 
-    facts = [_term_fact(server, on_disk)]
+    is_writing = bool(unwritten(view, server.me))
+    facts = [_term_fact(server, on_disk, is_writing)]
     if server.hears(m.AddServer):  # It has a rule for that, so its members may change.
         members = _in_short(server.members, view.cast.servers)
         is_replaced = server.leads and server.current_term < highest_won_term
@@ -398,7 +400,7 @@ def _standing(
     if server.voted_for:
         is_news = _is_vote_news(server, leader, highest_won_term)
         topic = "vote" if is_news else "past-vote"
-        facts.append(_vote_fact(server, on_disk)._replace(topic=topic))
+        facts.append(_vote_fact(server, on_disk, is_writing)._replace(topic=topic))
     if server.me in view.processes:  # The rest does not survive a crash.
         if server.hears(m.Read):
             facts += _register(view, server, highest_won_term)
@@ -416,22 +418,22 @@ def _in_short(members: Sequence[Address], servers: Sequence[Address]) -> str:
     return " ".join(members)
 
 
-def _term_fact(server: Server, on_disk: Server) -> Chip:
-    """A server's term, with a pencil if it is not on disk yet."""
+def _term_fact(server: Server, on_disk: Server, is_writing: bool) -> Chip:
+    """A server's term, which says so if it is not on disk yet."""
     term = server.current_term
     chip = Chip(tr("term {term}", term=term), tone_of_term(term))
     if on_disk.current_term != term:
-        chip = not_on_disk(chip)
+        chip = not_on_disk(chip, is_writing=is_writing)
     return chip._replace(topic="term")
 
 
-def _vote_fact(server: Server, on_disk: Server) -> Chip:
-    """A server's vote, with a pencil if it is not on disk yet."""
+def _vote_fact(server: Server, on_disk: Server, is_writing: bool) -> Chip:
+    """A server's vote, which says so if it is not on disk yet."""
     chip = Chip(tr("voted for {candidate}", candidate=server.voted_for))
     is_term_stored = on_disk.current_term == server.current_term
     if is_term_stored and on_disk.voted_for == server.voted_for:
         return chip
-    return not_on_disk(chip)
+    return not_on_disk(chip, is_writing=is_writing)
 
 
 def _is_vote_news(server: Server, leader: Server | None, highest_won_term: int) -> bool:

@@ -180,7 +180,7 @@ def _undecided(direction: str, tone: Tone) -> Chip:
 def _vote_label(view: View, me: Address, participant: Voter, yes_record: type) -> str:
     """Name a vote, unless it is the usual one: a yes that is on disk."""
     if any(type(record) is yes_record for record in unwritten(view, me)):
-        return not_on_disk(Chip(tr("yes"))).text
+        return tr("writing")
     if participant.state.name == "READY" or records(view, me, yes_record):
         return ""
     if not participant.willing:

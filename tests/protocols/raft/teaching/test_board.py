@@ -75,7 +75,7 @@ def test_an_entry_is_solid_only_where_it_is_known_to_be_committed():
 
 def test_a_vote_is_dashed_until_it_is_on_disk_and_a_crash_takes_it_back():
     deck = branch("raft/normal", 1, "deliver s1 -> s2 RequestVote", "crash s2", rounds=0)
-    assert facts(deck, deck.last - 1, "s2") == ["✎ term 1", "✎ voted for s1"]
+    assert facts(deck, deck.last - 1, "s2") == ["term 1 (writing)", "voted for s1 (writing)"]
     assert facts(deck, deck.last, "s2") == ["term 0"]
 
 
