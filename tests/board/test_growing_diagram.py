@@ -294,6 +294,7 @@ def test_a_round_looks_the_same_whether_or_not_its_future_is_known(story):
     covering="the stories of the path, and each protocol",
 )
 @pytest.mark.parametrize("story", scenario_files())
+@pytest.mark.usefixtures("has_chinese")
 def test_every_round_says_what_the_board_says_and_fits_a_small_window(story):
     model = diagram_of(story)
     events = RoundEvents(model.deck)

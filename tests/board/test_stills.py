@@ -271,3 +271,10 @@ def test_a_still_of_a_broken_variant_says_so():
     assert broken.variant
     assert in_words(broken)[0] == broken.variant
     assert not still_of(run_of("raft/split-vote")).variant
+
+
+def test_a_plan_that_spells_an_unsaved_value_with_a_pencil_still_finds_it():
+    run = load_scenario("zab/figure-eight").perform()
+    plan = read_plan(still_file(run.scenario.path))
+    assert plan.hide == ["* epoch: * (writing)"]
+    assert still_of(run, plan._replace(hide=["* epoch: ✎"])) == still_of(run, plan)

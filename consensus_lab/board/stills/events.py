@@ -12,13 +12,14 @@ from typing import Literal, NamedTuple
 
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
+from consensus_lab.board.text import without_remark
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
 from consensus_lab.kernel.display import NOTHING, read_briefly
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.presentation.labels import is_heartbeat
-from consensus_lab.presentation.picture import Board, Chip, Grid, Standing, Tree
+from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Standing, Tree
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.scenarios.scenario import Performance
@@ -310,7 +311,7 @@ class _StateReader:
             plain_text = " ".join(chip.text for chip in chips) or NOTHING
             text = _with_brackets(boxes) if boxes else plain_text
             line = f"{node} {name}: {text}"
-            others = tuple(f"{node} {name}: {spelling}" for spelling in _spellings_with_terms(boxes))
+            others = tuple(f"{node} {name}: {spelling}" for spelling in _earlier_spellings(chips, boxes))
             yield StillEvent("value", step_number, node, line, text, name, chips=boxes, other_lines=others)
 
     def changed_spans(
@@ -339,6 +340,15 @@ def _span_lasts(reading: Reading, value_text: str) -> bool:
 def _with_brackets(chips: Sequence[Chip]) -> str:
     """The texts of some chips, with brackets around the solid ones: ``[a] [b] c``."""
     return " ".join(f"[{chip.text}]" if chip.look == "solid" else chip.text for chip in chips)
+
+
+def _earlier_spellings(chips: Sequence[Chip], boxes: Sequence[Chip]) -> list[str]:
+    """How the plans of earlier releases spell a value. Up to 0.10.0, a pencil marked what was not on disk yet."""
+    spellings = _spellings_with_terms(boxes)
+    if any(chip.unsaved for chip in chips):
+        texts = [f"{PENCIL} {without_remark(chip.text)}" if chip.unsaved else chip.text for chip in chips]
+        spellings.append(" ".join(texts))
+    return spellings
 
 
 def _spellings_with_terms(boxes: Sequence[Chip]) -> list[str]:
@@ -388,7 +398,7 @@ def _read_chips(reading: Reading, world: World, board: Board | None, node: Addre
     elif isinstance(board.body, Grid):
         chips = _chips_in_row(board.body, node, wanted=reading.board)
         facts = board.standings.get(node, Standing()).facts
-        chips += [Chip(fact.text) for fact in facts if fact.topic == reading.board]
+        chips += [Chip(fact.text, unsaved=fact.unsaved) for fact in facts if fact.topic == reading.board]
     return tuple(chip for chip in chips if chip.text not in ("", NOTHING))
 
 
@@ -404,5 +414,5 @@ def _chips_in_row(grid: Grid, node: Address, wanted: str) -> list[Chip]:
         if is_wanted:
             # Other labels come and go as a log grows, which would look like a change of the value.
             term = chip.label if TERM.fullmatch(chip.label) else ""
-            chips.append(Chip(chip.text, chip.tone, chip.look, label=term))
+            chips.append(Chip(chip.text, chip.tone, chip.look, label=term, unsaved=chip.unsaved))
     return chips

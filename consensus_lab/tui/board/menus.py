@@ -402,13 +402,11 @@ def _why_nothing_is_lost(world: World, usual_reason: str) -> str:
 
 def losses(model: BoardModel) -> Menu:
     """The messages of the round in sight, and then the others that are on their way or about to leave."""
-    arrows = model.slide.scene.arrows
+    arrows = _arrows_in_sight(model)
     on_the_way = _losses_on_the_way(model, arrows)
     entries = []
     for delivery in _arrivals(model):
-        is_on_board = any(_stands_for(arrow, delivery) for arrow in arrows)
-        is_in_diagram = model.shows_diagram and not is_heartbeat(delivery.message)
-        if is_on_board or is_in_diagram or not on_the_way:
+        if any(_stands_for(arrow, delivery) for arrow in arrows) or not on_the_way:
             entries += _lost_instead(model, delivery, tr("{message} (arrived)", message=named(delivery)))
     entries += on_the_way
 
@@ -416,6 +414,18 @@ def losses(model: BoardModel) -> Menu:
     if model.world.network.links is Links.FIFO:
         return Menu(tr("Lose which message? Its connection breaks, as in TCP."), entries, nothing)
     return Menu(tr("Lose which message?"), entries, nothing)
+
+
+def _arrows_in_sight(model: BoardModel) -> Sequence[Arrow]:
+    """The board's arrows. The sequence diagram has all of those, and may have more."""
+    arrows = list(model.slide.scene.arrows)
+    if model.shows_diagram:
+        still = model.diagram.still
+        for event in [*still.section(model.at, current=model.at).events, *still.in_flight(model.at)]:
+            if event.to:
+                arrow = Arrow(event.lane, event.to, event.text, event.text, event.fate, kind=type(event.value))
+                arrows.append(arrow._replace(is_earlier=event.fate in ("flying", "held")))
+    return arrows
 
 
 def _losses_on_the_way(model: BoardModel, arrows: Sequence[Arrow]) -> list[Offer]:
