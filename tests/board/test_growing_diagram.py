@@ -147,8 +147,26 @@ def test_an_outcome_has_the_boards_words_and_color(story, at, words, tone):
     assert {span.tone for span in spans if span.text.strip() == words} == {tone}
 
 
+def test_a_decision_is_one_outcome_even_if_it_reaches_the_disk_a_round_later():
+    assert text_of(diagram_of("two-phase-commit/presumed-abort", at=99)).count("▐abort▌") == 2
+
+
+def test_a_commit_does_not_seem_to_follow_from_too_few_answers():
+    model = diagram_of("raft/normal", at=4)
+    events = model.diagram.still.events.of_round(4)
+    commit = next(event for event in events if event.kind == "decision")
+    answers = [event for event in events if event.to == "s1" and event.ended <= commit.step]
+    assert [event.routine for event in answers if "Reply" in event.text and "index" in event.text] == [False, False]
+
+
+def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
+    text = text_of(diagram_of("zab/four-ways", at=1))
+    assert re.search(r"vote n5 \(epoch 3.*elects n5.*n4 thinks", text, re.DOTALL)
+
+
 def test_the_margin_names_each_phase_once():
     margin = re.findall(r"^ ([A-Z]+) +\d+ ", text_of(diagram_of("zab/normal", at=99)), re.MULTILINE)
+    assert re.search("PRECOMMIT +4 ", text_of(diagram_of("three-phase-commit/partition-splits", at=5)))
     assert margin == ["ELECTION", "DISCOVERY", "SYNCHRONIZATION", "BROADCAST"]
 
 
@@ -236,7 +254,7 @@ def test_votes_that_cross_take_one_row_for_each_broadcast():
 
 def test_a_loss_stands_below_the_partition_that_causes_it_and_the_partition_names_its_sides():
     text = text_of(diagram_of("three-phase-commit/partition-splits", at=4))
-    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit.*✗ lost", text)
+    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit.*✗╌+✗ lost", text)
 
 
 def test_the_diagram_gives_a_nodes_reason_as_the_board_does():

@@ -24,14 +24,16 @@ from consensus_lab.board.scenes.arrows import AND_OTHERS
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, lanes_with_nouns
-from consensus_lab.board.stills.events import StillEvent, rank_of
-from consensus_lab.board.stills.outcomes import compared_numbers, for_all_of, outcomes_of
-from consensus_lab.board.stills.rounds import RoundEvents
+from consensus_lab.board.stills.compared import compared_numbers, for_all_of
+from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
+from consensus_lab.board.stills.outcomes import in_words_of_board, outcomes_of
+from consensus_lab.board.stills.rounds import RoundEvents, phases_of
 from consensus_lab.board.style import role_of
 from consensus_lab.board.text import name_in
-from consensus_lab.kernel import CLIENT, Address, Cast
+from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
 from consensus_lab.presentation.picture import Chip
 
@@ -53,7 +55,8 @@ class Section(NamedTuple):
 
     events: list[StillEvent]
     summary: str = ""  # stands for the events that are left out
-    is_exchange: bool = False  # many messages cross, so they are drawn in the order in which they were sent
+    is_exchange: bool = False  # many messages cross, so each broadcast gets one row, whenever its copies arrive
+    phases: tuple[str, str] = ("", "")  # the names of the phases in which its summary begins and its events happen
     topic: str = ""  # what the summary is about, if one line may stand for several rounds in a row with this topic
 
 
@@ -89,7 +92,7 @@ class GrowingStill:
     def section(self, at: int, current: int) -> Section:
         """What the round `at` adds to the diagram, while the viewer is at the round `current`."""
         self.events.catch_up()
-        crashed = self.events.crashed_by(current)
+        crashed = self.events.crashed_in(at, current)
         key = (at, at == current, crashed)
         if key not in self._sections:
             section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
@@ -97,12 +100,14 @@ class GrowingStill:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
                 section = self._without_events(at, at == current)
-            self._sections[key] = section
+            self._sections[key] = section._replace(phases=phases_of(self.deck, at, section.events))
         return self._sections[key]
 
     def _without_events(self, at: int, is_current: bool) -> Section:
         """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""
-        if not is_current and self._passing(self._all_events(at), at):
+        if not is_current and self._passing(self._all_events(at), at) and self.deck.rounds[at].opener != "fold":
+            return Section([])
+        if is_current and any(self.events.round_of[event.step] == at for event in self.in_flight(at)):
             return Section([])
         headline = self.deck.headline(at)
         return Section([], headline, topic=headline)
@@ -121,7 +126,7 @@ class GrowingStill:
         """
         self.events.catch_up()
         flying = [self._worded(event, at) for event in self.events.in_flight(at)]
-        drawn = self._on_the_board(flying[::-1], at)  # The board draws the oldest message on a link.
+        drawn = self._on_the_board(flying, at)
         if self.deck.rounds[at].on_branch and not self.events.is_recording:
             of_board = [*drawn, *self._on_the_board(self._all_events(at), at)]
             passing = self._passing(flying, at)
@@ -139,8 +144,12 @@ class GrowingStill:
         if at not in self._events_by_round:
             outcomes = outcomes_of(self.deck, at)
             with_outcome = {outcome.lane for outcome in outcomes if outcome.chips[0].look != "gone"}
-            events = [self._worded(event, at) for event in self.events.of_round(at)]
-            events = [event for event in events if event.kind != "decision" or event.lane not in with_outcome]
+            events = []
+            for event in self.events.of_round(at):
+                if event.kind != "decision":
+                    events.append(self._worded(event, at))
+                elif event.lane not in with_outcome:
+                    events.append(in_words_of_board(self._worded(event, at), self.deck.scene(at)))
             self._events_by_round[at] = sorted([*events, *outcomes], key=rank_of)
         return self._events_by_round[at]
 
@@ -156,52 +165,78 @@ class GrowingStill:
         if event.kind in MESSAGES and event.value is not None:
             token = token_of(event.value, name_in(text), text)
             return event._replace(text=text, chips=(Chip(text, token.tone),))
-        if event.kind != "decision" or not event.chips:
-            return event._replace(text=text)
-        badge = scene.board.badges.get(event.lane, Chip())
-        if isinstance(event.value, str) and badge.text.endswith(f" {event.value}"):  # such as "learned red"
-            text = badge.text
-        return event._replace(text=text, chips=(event.chips[0]._replace(text=text),))
+        return event._replace(text=text)
 
     def _selection(self, at: int, is_current: bool, crashed: Collection[Address]) -> Section:
         """The events of a round without its details, and the line that says what else it holds."""
         all_events = self._all_events(at)
-        board = self.deck.scene(at).board
-        of_board = self._on_the_board(all_events, at)
         passing = self._passing(all_events, at)
-        if not is_current:
-            of_board = [event for event in of_board if event not in passing]
-        writers = {*crashed, *(card.name for card in self.deck.scene(at).cards if card.has_event("write"))}
+        essential = self._essential(at, passing, is_current)
+        events = [event for event in self._usual(at, crashed) if event not in passing]
+        events = _with_notices_joined([event for event in all_events if event in events or event in essential])
+        summed_up = [event for event in passing if event not in events and self._topic_of(event, at)]
 
-        def is_wanted(event: StillEvent) -> bool:
-            if event.kind == "write":  # What a node has on its disk matters once it has crashed.
-                return event.lane in writers
-            is_left_out_by_board = bool(event.to) and board.on_arrows.get(type(event.value).__name__) == ""
-            return event in of_board or not (event.routine or event in passing or is_left_out_by_board)
-
-        events = _with_notices_joined([event for event in all_events if is_wanted(event)])
         is_fold = self.deck.rounds[at].opener == "fold"
-        most_rows = MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS
-        if _rows_for(events) > most_rows or self._has_hidden_group_work(events, at):
+        is_crowded = _rows_for(events) > (MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS)
+        if is_crowded or (is_fold and summed_up) or self._has_hidden_group_work(events, at):
             cast = self.deck.start.cast
-            kept = [event for event in events if event in of_board or _outlasts_a_fold(event, events, cast)]
-            folded = [event for event in events if event.to and event not in kept]
-            if folded:
-                summary = self._what_is_folded(at, folded, has_sentence=is_fold and not is_current)
-                return Section(_in_waves(kept), summary, is_exchange=_is_exchange(kept))
-        summed_up = [event for event in passing if event not in events and not event.routine]
-        topics = dict.fromkeys(board.passing[type(event.value).__name__] for event in summed_up)
-        topic = tr(", ").join(filter(None, topics))
-        summary = topic
-        if topic and not is_current and is_fold:
-            summary = self.deck.headline(at)
-        elif topic and not is_current and any(event.kind == "decision" for event in summed_up):
-            summary = SENTENCE_END.split(self.deck.headline(at))[0]  # It has the result.
-        return Section(events, summary, is_exchange=_is_exchange(events), topic="" if is_fold else topic)
+            kept = [event for event in events if event in essential or _outlasts_a_fold(event, events, cast)]
+            summed_up += [event for event in events if event.to and event not in kept]
+            events = _in_waves(kept) if summed_up else events
+        section = Section(events, is_exchange=_is_exchange(events))
+
+        messages = [event for event in summed_up if event.to]
+        if is_current or not summed_up:
+            return section._replace(summary=_what_is_folded(messages))
+        if is_fold:  # Its sentence no longer stands below the diagram.
+            return section._replace(summary=self.deck.headline(at))
+        if any(event not in passing for event in summed_up):
+            return section._replace(summary=_what_is_folded(messages))
+        topic = self._topic_of(summed_up[0], at)
+        has_result = any(event.kind == "decision" for event in summed_up)
+        summary = SENTENCE_END.split(self.deck.headline(at))[0] if has_result else topic
+        return section._replace(summary=summary, topic=topic)
+
+    def _essential(self, at: int, passing: Sequence[StillEvent], is_current: bool) -> list[StillEvent]:
+        """The events that no fold hides: the board's, and in the current round also those that its caption is about."""
+        all_events = self._all_events(at)
+        of_board = self._on_the_board(all_events, at)
+        if not is_current:
+            return [event for event in of_board if event not in passing]
+        scene = self.deck.scene(at)
+        # Such a card says that a link has broken, for example.
+        news = {(card.name, card.event) for card in scene.cards}
+        marks = [event for event in passing if event.kind == "decision" or (event.lane, event.text) in news]
+        thought = scene.bubble if scene.bubble and scene.bubble.is_thought else None
+        if thought is None or any(event.to == thought.speaker for event in of_board):
+            return [*of_board, *marks]
+        named = named_in(thought.text, self.lanes)
+        causes = [event for event in passing if event.to == thought.speaker and event.lane in named]
+        return [*of_board, *marks, *[event for event in causes if event.fate == "arrived"][:1]]
+
+    def _usual(self, at: int, crashed: Collection[Address]) -> list[StillEvent]:
+        """The events of a round that are no details."""
+        scene = self.deck.scene(at)
+        # What a node has on its disk matters once it has crashed. Others with the same record must not lack it.
+        writers = {*crashed, *(card.name for card in scene.cards if card.has_event("write"))}
+        records = {event.text for event in self._all_events(at) if event.kind == "write" and event.lane in writers}
+        usual = []
+        for event in self._all_events(at):
+            is_left_out_by_board = bool(event.to) and scene.board.on_arrows.get(type(event.value).__name__) == ""
+            is_detail = event.text not in records if event.kind == "write" else event.routine or is_left_out_by_board
+            if not is_detail:
+                usual.append(event)
+        return usual
 
     def _passing(self, events: Sequence[StillEvent], at: int) -> list[StillEvent]:
-        names = self.deck.scene(at).board.passing
+        """Those that the board lists as passing, and the notices of broken connections, which only repeat a fault."""
+        names = {*self.deck.scene(at).board.passing, Disconnected.__name__}
         return [event for event in events if type(event.value).__name__ in names]
+
+    def _topic_of(self, event: StillEvent, at: int) -> str:
+        """The words that sum up a passing event. It has none unless it is a decision or a message that has arrived."""
+        counts = event.kind in ("message", "decision") and event.fate in ARRIVES and not event.routine
+        return self.deck.scene(at).board.passing.get(type(event.value).__name__, "") if counts else ""
 
     def _has_hidden_group_work(self, events: Sequence[StillEvent], at: int) -> bool:
         """Whether the servers of a group talk to each other, while the board draws that group as one node."""
@@ -209,23 +244,24 @@ class GrowingStill:
         groups = {card.name for card in self.deck.scene(at).cards} & self.deck.start.cast.groups.keys()
         return any(group_of(event.lane) in groups and group_of(event.lane) == group_of(event.to) for event in events)
 
-    def _what_is_folded(self, at: int, messages: Sequence[StillEvent], has_sentence: bool) -> str:
-        if has_sentence:  # That of the current round stands below the diagram anyway.
-            return self.deck.headline(at)
-        names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
-        if len(messages) == 1:
-            return tr("1 more message: {names}", names=names[0])
-        listed = tr(", ").join(names if len(names) <= MOST_NAMED else [*names[:MOST_NAMED], "…"])
-        return tr("{count} more messages: {names}", count=len(messages), names=listed)
-
     def _on_the_board(self, events: Sequence[StillEvent], at: int) -> list[StillEvent]:
-        """Those of these events for which the board has an arrow. If several fit one arrow, it stands for the last."""
+        """For each arrow of the board, the one of these events that it stands for."""
         chosen = []
         for arrow in self.deck.scene(at).arrows:
             fitting = [event for event in events if _is_drawn_as(event, arrow, self.deck.start.cast)]
             with_its_label = [event for event in fitting if event.text == arrow.label.removesuffix(AND_OTHERS)]
-            chosen += sorted(with_its_label or fitting, key=lambda event: event.ended)[-1:]
+            in_order = sorted(with_its_label or fitting, key=lambda event: event.ended)
+            chosen += in_order[:1] if arrow.is_earlier else in_order[-1:]
         return [event for event in events if event in chosen]
+
+
+def _what_is_folded(messages: Sequence[StillEvent]) -> str:
+    """Count the messages that are not drawn, and name their classes. Empty if there are none."""
+    names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
+    if len(messages) <= 1:
+        return tr("1 more message: {names}", names=names[0]) if names else ""
+    listed = tr(", ").join(names if len(names) <= MOST_NAMED else [*names[:MOST_NAMED], "…"])
+    return tr("{count} more messages: {names}", count=len(messages), names=listed)
 
 
 def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
@@ -294,6 +330,14 @@ def _in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
             if not any(min(first.step, event.step) < fault <= event.ended for fault in faults):
                 event = event._replace(step=first.step, ended=first.ended, has_lost_race=False)
         together.append(event)
+    # Below the last arrow, what is true of several nodes comes first, because the others can only learn of it.
+    last_departure = max((event.step for event in together if event.to), default=0)
+    later_steps = [event.step for event in together if event.step > last_departure]
+    if later_steps and not faults:
+        first_step = min(later_steps)
+        bands = [event for event in together if event.among and event.step > first_step]
+        others = [event for event in together if event not in bands]
+        together = [*(band._replace(step=first_step) for band in bands), *others]
     return sorted(together, key=rank_of)
 
 
@@ -308,13 +352,13 @@ def _outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent], cast: Cast
 
 
 def _is_exchange(events: list[StillEvent]) -> bool:
-    """Whether several nodes broadcast to each other, as in an election, and nothing else happens."""
-    if any(event.kind != "message" or event.fate == "refused" for event in events):
+    """Whether several nodes broadcast to each other, as in an election, and no fault or rejection comes between."""
+    if any(event.kind in FAULTS or event.fate == "refused" for event in events):
         return False
-    talkers = {event.lane for event in events} & {event.to for event in events}
-    links = {(event.lane, event.to) for event in events}
+    links = {(event.lane, event.to) for event in events if event.to not in ("", event.lane)}
+    talkers = {sender for sender, _ in links} & {to for _, to in links}
     has_hub = any(all(node in link for link in links) for node in talkers)
-    return len(talkers) > 2 and len(events) >= 2 * len(talkers) and not has_hub
+    return len(talkers) > 2 and len(links) >= 2 * len(talkers) and not has_hub
 
 
 def _lanes_in_order(cast: Cast, planned: Sequence[Address]) -> list[Address]:

@@ -1,4 +1,4 @@
-"""What a sequence diagram takes from the board: the outcomes of a round, and the numbers that its caption compares.
+"""The outcomes of a round, as marks for a sequence diagram.
 
 An *outcome* is something that the board has begun to show as final or as harmful, such as "commit", "chosen", "blocked"
 or a truncated entry. We find outcomes by comparing two boards, so the two views use the same words and colors, and a
@@ -7,7 +7,6 @@ protocol needs no code for its diagram.
 
 from __future__ import annotations
 
-import re
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial
@@ -16,22 +15,17 @@ from typing import Literal, NamedTuple
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import Scene, in_order, is_at_stake
+from consensus_lab.board.stills.compared import NUMBER, words_of
 from consensus_lab.board.stills.events import BOXES, StillEvent
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Tree
+from consensus_lab.presentation.picture import Board, Chip, Grid, Tree
 
 MOST_LISTED = 3
 """A mark for more entries of a log than this names only the first and the last."""
 LONGEST_MEANING = 10
 """If the board's legend explains a solid box in at most this many cells, such as "committed", the mark says it."""
-NUMBER = re.compile(r"(?<![\d.])\d+\.[a-z]*\d+(?!\d)")
-"""A ballot such as 2.p1, or a zxid such as 1.4."""
-END = r"(?!\d|\.\w)"
-"""The end of a number, which is not merely the beginning of a longer one."""
-NAMED_NUMBER = re.compile(rf"[^\W\d]+ \d+{END}")
-"""A number with its name, such as "term 2"."""
 
 Source = Literal["cell", "column", "fact", "leader", "item"]
 
@@ -76,6 +70,22 @@ def outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
     return [mark for mark in marks if all(node in deck.start.machines for node in mark.among or [mark.lane])]
 
 
+def in_words_of_board(decision: StillEvent, scene: Scene) -> StillEvent:
+    """Word a decision that is no outcome of its round. The board may show it in another round, or as a badge."""
+    board = scene.board
+    if any((result.node, result.text) == (decision.lane, decision.text) for result in _results_on(board)):
+        return decision._replace(routine=True)
+    cells = board.body.cells if isinstance(board.body, Grid) else {}
+    for (row, _), chip in cells.items():
+        if row == decision.lane and chip.unsaved and chip.text == decision.text:
+            text = tr("{fact} ({state})", fact=chip.text, state=chip.label)
+            return decision._replace(text=text, chips=(chip,))
+    badge = board.badges.get(decision.lane, Chip())
+    if isinstance(decision.value, str) and badge.text.endswith(f" {decision.value}"):  # such as "learned red"
+        return decision._replace(text=badge.text)
+    return decision
+
+
 def _first_step(deck: Deck, at: int, is_done: Callable[[int], bool]) -> int:
     """The first step of a round after which a change is done.
 
@@ -110,10 +120,6 @@ def _mark(step: int, lane: Address, chip: Chip) -> StillEvent:
     return StillEvent("decision", step, lane, line=chip.text, text=chip.text, chips=(chip,))
 
 
-def _words_of(chip: Chip) -> str:
-    return f"{chip.label} {chip.text}".strip()
-
-
 def _results_on(board: Board) -> dict[Result, Chip]:
     """The results on a board, each with the chip that a diagram draws for it."""
     results = {}
@@ -124,7 +130,7 @@ def _results_on(board: Board) -> dict[Result, Chip]:
             results[Result("leader", node, None, "")] = Chip(text, standing.tone)
         for fact in standing.facts:
             if fact.look == "solid" or is_at_stake(fact):
-                results[Result("fact", node, None, fact.text)] = fact._replace(text=_words_of(fact))
+                results[Result("fact", node, None, fact.text)] = fact._replace(text=words_of(fact))
     if isinstance(board.body, Grid):
         grid = board.body.in_fact or board.body
         results |= _results_in_cells(grid)
@@ -222,92 +228,3 @@ def _boxes_on(board: Board) -> dict[tuple[str, object], Chip]:
         return {}
     places = [(row, key) for key in in_order(body.columns) for row in body.rows]
     return {place: body.cells[place] for place in places if place in body.cells}
-
-
-# -- the numbers that a caption compares -------------------------------------------------------------------------------
-
-
-def compared_numbers(
-    deck: Deck, at: int, drawn: Sequence[StillEvent], others: Sequence[StillEvent], above: Sequence[StillEvent]
-) -> list[StillEvent]:
-    """What a round must add to its `drawn` events, so that it has all numbers that its caption compares.
-
-    A node rejects a ballot because of an earlier promise, for example, which may be folded or far above. We add a mark
-    with the state that has such a number, or else one of the round's `others`, the messages that are not drawn.
-    `above` has the events of the round before.
-    """
-    if at == 0 or deck.is_burst(at):
-        return []
-    bubble = deck.scene(at).bubble
-    thinker = bubble.speaker if bubble and bubble.is_thought else ""
-    caption = " ".join([deck.sentence(at), bubble.text if bubble and thinker else "", deck.narration(at)])
-    # An earlier state stands above all events of the round, even above those messages that have left long ago.
-    before = _state_on(deck.scene(at - 1, details=True).board, step=0)
-    after = _state_on(deck.scene(at, details=True).board, step=deck.cursor_of(at))
-    state = [mark for mark in (*before, *after) if mark.lane in deck.start.machines]
-
-    in_sight = _numbers_of(drawn)
-    known = in_sight | _numbers_of([*state, *others])
-    compared = [number for number in sorted(known) if re.search(rf"(?<![\d.]){re.escape(number)}{END}", caption)]
-    added = []
-    for number in compared if len(compared) > 1 else ():
-        holders = [mark for mark in state if number in numbers_in(mark.text)]
-        is_fact = any(mark.name == "fact" for mark in holders)
-        if number in in_sight or (number in _numbers_of(above) and not is_fact):
-            continue
-        if holders:
-            added.append(_mark_of_holders(holders, thinker, caption))
-        else:
-            carriers = [event for event in others if number in numbers_in(event.text)]
-            added.append(min(carriers, key=lambda event: event.fate == "lost"))
-        in_sight |= _numbers_of(added)
-    return added
-
-
-def _numbers_of(events: Sequence[StillEvent]) -> set[str]:
-    return {number for event in events for number in numbers_in(event.text)}
-
-
-def numbers_in(text: str) -> set[str]:
-    """The ballots, zxids, epochs and terms in a label."""
-    return {*NUMBER.findall(text), *NAMED_NUMBER.findall(text)}
-
-
-def _mark_of_holders(marks: Sequence[StillEvent], thinker: Address, caption: str) -> StillEvent:
-    """Choose among the marks that have a number. One mark stands for all nodes of which it is true."""
-
-    def remoteness(mark: StillEvent) -> tuple[bool, bool, bool, int]:
-        is_named = re.search(rf"(?<![\w.]){re.escape(mark.lane)}\b", caption, re.ASCII)
-        return mark.lane != thinker, not is_named, mark.name != "fact", mark.step
-
-    best = min(marks, key=remoteness)
-    return for_all_of([mark.lane for mark in marks if (mark.text, mark.step) == (best.text, best.step)], best)
-
-
-def for_all_of(nodes: Sequence[Address], mark: StillEvent) -> StillEvent:
-    """One mark in place of an equal one on the lane of each of these nodes."""
-    if len(nodes) == 1:
-        return mark
-    return mark._replace(lane="", among=tuple(nodes), text=f"{' '.join(nodes)}: {mark.text}")
-
-
-def _state_on(board: Board, step: int) -> Iterator[StillEvent]:
-    """What a board says about each node, as marks that stand after this step."""
-    for node, standing in board.standings.items():
-        for fact in standing.facts:
-            yield StillEvent("value", step, node, fact.text, _words_of(fact), name="fact")
-    if not isinstance(board.body, Grid):
-        return
-    grid = board.body.in_fact or board.body
-    for (row, key), chip in grid.cells.items():
-        head = grid.columns.get(key, Column()).head.text
-        if NUMBER.fullmatch(head):  # The column belongs to a ballot.
-            text = f"{_words_of(chip)} ({head})"
-        elif NUMBER.fullmatch(chip.text) and chip.look in BOXES:
-            text = tr("has {entry}", entry=chip.text)
-        elif chip.text.isdecimal():
-            text = f"{chip.label or head} {chip.text}"
-        else:
-            text = _words_of(chip)
-        if chip.look != "gone":
-            yield StillEvent("value", step, row, text, text, name="cell")

@@ -6,7 +6,7 @@ As everywhere in a still, steps are counted from 1, whereas a deck counts them f
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import is_dataclass
 
 from consensus_lab.board.branch_rounds import LONGEST
@@ -14,6 +14,7 @@ from consensus_lab.board.deck import Deck, shows_real_servers
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
 from consensus_lab.board.stills.events import (
+    ARRIVES,
     Fate,
     StillEvent,
     events_of_step,
@@ -28,7 +29,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
-from consensus_lab.presentation.picture import QUIET, Chip, tone_of
+from consensus_lab.presentation.picture import QUIET, Chip, Phases, tone_of
 from consensus_lab.sim import Deliver, Drop, World
 from consensus_lab.sim.moves import Recorded
 from consensus_lab.sim.network import Envelope
@@ -43,7 +44,7 @@ class RoundEvents:
     def __init__(self, deck: Deck) -> None:
         self._deck = deck
         self.round_of = {0: 0}  # by step
-        self._first_crashes: dict[Address, int] = {}  # the round of each
+        self._crashes: list[tuple[int, Address]] = []  # each with its round
         self.is_recording = shows_real_servers(deck.start)
         self._phase = style_of(deck.start.cast).phase
         self._last_read = 0
@@ -56,14 +57,14 @@ class RoundEvents:
             for index in deck.rounds[at].numbers:
                 self.round_of[index + 1] = at
                 step = deck.steps[index]
-                for node, machine in step.world.machines.items() if step.choice.fault else ():
-                    if not machine.up:
-                        self._first_crashes.setdefault(node, at)
+                if step.choice.fault:
+                    crashed = self.world_after(index).processes.keys() - step.world.processes.keys()
+                    self._crashes += [(at, node) for node in crashed]
         self._last_read = deck.last
 
-    def crashed_by(self, at: int) -> frozenset[Address]:
-        """The nodes that have crashed in this round or an earlier one."""
-        return frozenset(node for node, first in self._first_crashes.items() if first <= at)
+    def crashed_in(self, first: int, last: int) -> frozenset[Address]:
+        """The nodes that crash in the rounds from `first` to `last`."""
+        return frozenset(node for at, node in self._crashes if first <= at <= last)
 
     def world_after(self, step_number: int) -> World:
         return self._deck.steps[step_number - 1].world if step_number else self._deck.start
@@ -87,9 +88,9 @@ class RoundEvents:
         return with_fewer_cuts(events) if is_only_cuts else events
 
     def _is_aside(self, message: StillEvent, at: int) -> bool:
-        """Whether a message is a quiet one to its own sender, or an old one that ends unmentioned and in vain."""
+        """Whether a message to its own sender is quiet or lost, or an old message ends unmentioned and in vain."""
         if message.to == message.lane:
-            return self._phase(message.value) == QUIET
+            return message.fate == "lost" or self._phase(message.value) == QUIET
         round_ = self._deck.rounds[at]
         is_old = self.round_of[message.step] < at - 1
         is_mentioned = round_.opener != "fold" and message.ended - 1 in round_.shown
@@ -183,7 +184,7 @@ class RoundEvents:
             sent = ended - 1
         event = message_event(sent, envelope.sender, Send(envelope.to, envelope.message), ended, fate)
         if isinstance(envelope.message, Disconnected):
-            event = event._replace(text=tr("link to {node} broke", node=envelope.sender))
+            event = event._replace(text=tr("link to {node} broke", node=envelope.sender), value=envelope.message)
         elif envelope.copy:
             event = event._replace(text=f"{tr('duplicate')}: {event.text}")
         return event._replace(serial=envelope.serial, routine=is_heartbeat(envelope.message))
@@ -211,3 +212,25 @@ def _as_decision(event: StillEvent) -> StillEvent:
     if is_dataclass(value) and not is_users_class(type(value)):
         return event._replace(text=text, routine=True)
     return event._replace(text=text, chips=(Chip(text, tone_of(event.text), "solid"),))
+
+
+def phases_of(deck: Deck, at: int, events: Sequence[StillEvent]) -> tuple[str, str]:
+    """The phase in which a round begins, and the one in which these events of it happen, if the board has phases.
+
+    The board names the phase that a whole round has reached, which may be far beyond that of its first arrow.
+    """
+    if at == 0 or deck.scene(at, details=True).board.phases is None:
+        return "", ""
+    at_first = deck.board_after(deck.cursor_of(at - 1)).phases
+    phases = at_first
+    arrivals = [event for event in events if event.to and event.fate in ARRIVES]
+    if arrivals:
+        first = min(arrivals, key=lambda event: event.ended)
+        phases = deck.board_after(first.ended - 1).phases
+        if phases is None or type(first.value).__name__ not in phases.answers:
+            phases = deck.board_after(first.ended).phases
+    return _name_of(at_first), _name_of(phases)
+
+
+def _name_of(phases: Phases | None) -> str:
+    return phases.names[phases.current] if phases else ""

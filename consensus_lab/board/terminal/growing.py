@@ -15,8 +15,8 @@ from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.stills.growing import GrowingStill, Section
 from consensus_lab.board.stills.outcomes import LONGEST_MEANING, meaning_of_solid_boxes
-from consensus_lab.board.terminal.canvas import Canvas, Line, Spot
-from consensus_lab.board.terminal.fans import LOOP
+from consensus_lab.board.terminal.canvas import Canvas, Line, Span, Spot
+from consensus_lab.board.terminal.fans import LOOP, Pen
 from consensus_lab.board.terminal.remarks import alarm_lines, paragraph
 from consensus_lab.board.terminal.sequence import BRIGHT, PALE, Lanes, Status, Stroke, strokes_of
 from consensus_lab.board.text import shortened, width_of, wrapped
@@ -134,14 +134,17 @@ class _Painter:
     def key(self, rows: Sequence[Line]) -> list[Line]:
         """Explain the signs in these rows that don't explain themselves."""
         signs = {cell.text for row in rows for cell in row}
+        current = next((y for y, row in enumerate(rows) if _is_current(row)), len(rows))
+        latest_signs = {cell.text for row in rows[current:] for cell in row}
         meanings = {PENCIL: tr("saved to disk"), LOOP: tr("a message to itself")}
         texts = [f"{sign} {meaning}" for sign, meaning in meanings.items() if sign in signs]
-        if any(cell.text == "○" for row in rows if _is_current(row) for cell in row):
-            texts.append(tr("○ left earlier"))
+        meanings = {"○": tr("has been in flight for a while"), "←": tr("the answer to a client")}
+        texts += [f"{sign} {meaning}" for sign, meaning in meanings.items() if sign in latest_signs]
         solid = meaning_of_solid_boxes(self._slide.scene.board)
         if FLAT["solid"][0] in signs and width_of(solid) > LONGEST_MEANING:
             texts.append(f"{'█'.join(FLAT['solid'])} {solid}")
-        return paragraph("   ".join(texts), self._width, "grey")
+        # In the middle, these words would seem to belong to a lane.
+        return [[Span(f" {text}", "grey")] for text in wrapped(" · ".join(texts), self._width - 1)]
 
     def remarks(self) -> list[Line]:
         """What stays below the diagram, however far it scrolls."""
@@ -164,7 +167,7 @@ class _Painter:
         named = ""
         for row, phase in rows:
             canvas.rows.append(row)
-            if phase not in ("", named):
+            if self._indent and phase not in ("", named):
                 canvas.put(1, len(canvas.rows) - 1, _heading(phase), "ink", bold=True)
                 named = phase
 
@@ -174,7 +177,7 @@ class _Painter:
         at = self._slide.at
         while at > 0 and len(rows) < at_least:
             first = self._first_of_line(at)
-            rows[:0] = [(row, self._phase_of(first)) for row in self._rows_of_round(at, first)]
+            rows[:0] = self._rows_of_round(at, first)
             at = first - 1
         return rows
 
@@ -192,12 +195,8 @@ class _Painter:
                 first = earlier
         return first
 
-    def _phase_of(self, at: int) -> str:
-        phases = self._still.deck.scene(at, details=True).board.phases if self._indent else None
-        return phases.names[phases.current] if phases else ""
-
-    def _rows_of_round(self, at: int, first: int) -> list[Line]:
-        """The rows of a round. Its summary also stands for the rounds from `first` on."""
+    def _rows_of_round(self, at: int, first: int) -> list[tuple[Line, str]]:
+        """The rows of a round, each with its phase. Its summary also stands for the rounds from `first` on."""
         still = self._still
         section = self._section(at)
         pen = BRIGHT if at == self._slide.at else PALE
@@ -208,32 +207,56 @@ class _Painter:
         summary = next((text for text in summaries if text not in ("", section.topic)), section.summary)
         for y, text in enumerate(wrapped(summary, self._width - left - 4)):
             canvas.put(left + 1, y, f"  {text}" if y else f"⋯ {text}", pen.word_tone)
-        if section.is_exchange:
-            in_order = sorted(section.events, key=lambda event: (event.step, event.serial))
-            strokes = [Stroke((event.step, 0), event) for event in in_order]
-        else:
-            parts = [stroke for stroke in strokes_of(section.events) if stroke.part != "leaves"]
-            strokes = [stroke._replace(part="whole") for stroke in parts]
+        summary_rows = len(canvas.rows)
+        rows = self._dated(self._rows_of_events(section), at, are_simultaneous=section.is_exchange)
         # No step is moved across a fault, so the recorded world before the round's first step will do.
         before = still.events.world_after(min(still.deck.rounds[at].numbers, default=0))
-        self.lanes.draw(canvas, self._dated_rows(strokes, at), _statuses_in(before), pen)
-        if canvas.rows:
-            canvas.put(self._indent, 0, str(first).rjust(GUTTER - 2), pen.word_tone, bold=pen.is_bold)
+        self.lanes.draw(canvas, rows, _statuses_in(before), pen)
+        if at == self._slide.at:
+            self._draw_flying(canvas, self._in_flight(is_fresh=True), pen)
+        numbers = {0: first} if first == at else {0: first, summary_rows: at}
+        for y, number in numbers.items():
+            if y < len(canvas.rows):
+                canvas.put(self._indent, y, str(number).rjust(GUTTER - 2), pen.word_tone, bold=pen.is_bold)
         if pen is BRIGHT:
             for y in range(len(canvas.rows)):
                 canvas.put(left - 1, y, CURRENT, "blue")
-        return canvas.rows
+        of_summary, _ = self._section(first).phases
+        _, of_events = section.phases
+        return [(row, of_summary if y < summary_rows else of_events) for y, row in enumerate(canvas.rows)]
+
+    def _rows_of_events(self, section: Section) -> list[list[Stroke]]:
+        if not section.is_exchange:
+            parts = [stroke for stroke in strokes_of(section.events) if stroke.part != "leaves"]
+            return self.lanes.rows_of([stroke._replace(part="whole") for stroke in parts], passes_departures=True)
+        messages = sorted((event for event in section.events if event.to), key=lambda event: (event.step, event.serial))
+        broadcasts: defaultdict[tuple[Address, str, str], list[Stroke]] = defaultdict(list)
+        for event in messages:
+            broadcasts[event.lane, event.text, event.fate].append(Stroke((event.step, 0), event))
+        first_arrival = min(event.ended for event in messages)
+        above = [event for event in section.events if not event.to and event.step < first_arrival]
+        below = [event for event in section.events if not event.to and event.step >= first_arrival]
+        return [*self.lanes.rows_of(strokes_of(above)), *broadcasts.values(), *self.lanes.rows_of(strokes_of(below))]
+
+    def _in_flight(self, is_fresh: bool) -> list[StillEvent]:
+        """The messages in flight that the current round has sent, and that so belong to it, or else the older ones."""
+        round_of = self._still.events.round_of
+        at = self._slide.at
+        return [event for event in self._still.in_flight(at) if (round_of[event.step] == at) == is_fresh]
+
+    def _draw_flying(self, canvas: Canvas, events: Sequence[StillEvent], pen: Pen) -> None:
+        self.lanes.draw(canvas, self._flying_rows(events), self.statuses, pen)
 
     def _rows_in_flight(self) -> list[Line]:
         slide = self._slide
         still = self._still
-        rows = self._flying_rows(still.in_flight(slide.at))
-        others = []
-        # The board knows which messages would give the answer away, and which ones real servers have lost.
-        if still.details and not slide.question and not still.events.is_recording:
-            others = self._flying_rows(still.others_in_flight(slide.at))
         canvas = self._canvas()
-        self.lanes.draw(canvas, [*rows, *others[-MOST_ROWS_IN_FLIGHT:]], self.statuses, PALE)
+        self._draw_flying(canvas, self._in_flight(is_fresh=False), PALE)
+        # The board knows which messages would give the answer away, and which ones real servers have lost.
+        if not still.details or slide.question or still.events.is_recording:
+            return canvas.rows
+        others = self._flying_rows(still.others_in_flight(slide.at))
+        self.lanes.draw(canvas, others[-MOST_ROWS_IN_FLIGHT:], self.statuses, PALE)
         older_count = sum(map(len, others[:-MOST_ROWS_IN_FLIGHT]))
         if older_count:
             text = tr("⋯ and {count} more in flight", count=older_count)
@@ -242,25 +265,27 @@ class _Painter:
         return canvas.rows
 
     def _flying_rows(self, events: Sequence[StillEvent]) -> list[list[Stroke]]:
-        return self._dated_rows([Stroke((event.step, 0), event) for event in events], self._slide.at + 1)
+        strokes = [Stroke((event.step, 0), event) for event in events]
+        return self._dated(self.lanes.rows_of(strokes, passes_departures=True), self._slide.at + 1)
 
-    def _dated_rows(self, strokes: Sequence[Stroke], at: int) -> list[list[Stroke]]:
-        """The rows for the strokes of a round. A message that lies below a later event of its sender is "earlier"."""
+    def _dated(self, undated: Sequence[list[Stroke]], at: int, are_simultaneous: bool = False) -> list[list[Stroke]]:
+        """Mark each message in the rows of a round that lies below a later event of its sender as "earlier"."""
         round_of = self._still.events.round_of
-        sending_rounds = [round_of[stroke.event.step] for stroke in strokes if stroke.event.to]
+        sending_rounds = [round_of[stroke.event.step] for row in undated for stroke in row if stroke.event.to]
         first_round = max(min(sending_rounds, default=at), at - LONG_AGO)
         latest: dict[Address, int] = {}  # the step of the latest event that is drawn on each lane so far
         for earlier in range(first_round, at):
             _note_steps(self._section(earlier).events, latest)
         rows = []
-        for row in self.lanes.rows_of(strokes, passes_departures=True):
+        for row in undated:
             dated = []
             for stroke in row:
                 event = stroke.event
                 is_late = latest.get(event.lane, 0) > event.step or round_of[event.step] < first_round
                 dated.append(stroke._replace(part="earlier") if is_late else stroke)
             rows.append(dated)
-            _note_steps([stroke.event for stroke in row], latest)
+            if not are_simultaneous:
+                _note_steps([stroke.event for stroke in row], latest)
         return rows
 
 

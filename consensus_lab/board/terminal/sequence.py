@@ -68,7 +68,9 @@ def _strokes(events: Sequence[StillEvent]) -> Iterator[Stroke]:
             continue
         arrived = ends[place, event.to]
         busy = {lane for (_, lane), at in ends.items() if sent < at < arrived}
-        if event.fate == "lost" and event.lane not in busy and _has_cause_of_loss(event, events):
+        of_sender = [at for (_, lane), at in ends.items() if lane == event.lane]
+        has_sender_moved_on = any(event.step < at[0] and at < arrived for at in of_sender)
+        if event.fate == "lost" and not has_sender_moved_on and _has_cause_of_loss(event, events):
             yield Stroke((event.ended, len(events)), event)  # below that cause
         elif event.fate not in ARRIVES or event.to not in busy:
             ends[place, event.to] = sent
@@ -106,18 +108,21 @@ class Lanes:
 
         A timeout also stays below every earlier crash, which is often its cause although no arrow joins the two.
 
-        With `passes_departures`, an arrow may join a fan above messages that its two nodes have sent to others. That
-        turns a leader's like exchanges with all followers into one. The caller must mark the passed ones as "earlier".
+        With `passes_departures`, an arrow may join a fan above messages that its two nodes have sent to others, and
+        above all that its sender has done since. That turns a leader's like exchanges with all followers into one. The
+        caller must mark the passed messages as "earlier".
         """
         rows: list[list[Stroke]] = []
         last_rows = dict.fromkeys(self.xs, -1)  # the last row that each lane has used
-        last_causes = dict.fromkeys(self.xs, -1)  # the same, but only for marks and arrivals
+        causes: dict[Address, list[tuple[int, int]]] = {lane: [] for lane in self.xs}  # marks and arrivals: step, row
         last_crash = -1
         for stroke in strokes:
             event = stroke.event
             lanes = [lane for lane in (event.lane, event.to) if lane in self.xs] or list(self.xs)
-            barriers = last_causes if passes_departures and event.to else last_rows
-            highest = max(barriers[lane] for lane in lanes)
+            highest = max(last_rows[lane] for lane in lanes)
+            if passes_departures and event.to:
+                before_sending = [row for step, row in causes[event.lane] if step <= event.step]
+                highest = max([*before_sending, *(row for _, row in causes[event.to])], default=-1)
             if event.kind == "timeout":
                 highest = max(highest, last_crash)
             if event.kind != "message":  # An arrow may join the fan that was the last to use its lane.
@@ -130,7 +135,8 @@ class Lanes:
             rows[y].append(stroke)
             last_rows |= {lane: max(last_rows[lane], y) for lane in lanes}
             if event.fate in ARRIVES:  # That includes all marks.
-                last_causes |= dict.fromkeys([event.to] if event.to else lanes, y)
+                for lane in [event.to] if event.to else lanes:
+                    causes[lane].append((event.last_step, y))
             if event.kind == "down" and event.on:
                 last_crash = max(last_crash, y)
         return [fan for row in rows for fan in self._as_fans(row)]
@@ -185,7 +191,8 @@ class Lanes:
             x, text = self._centered(f" {text} ", (self.left + self.right) // 2)
         elif event.among and event.kind == "decision":
             left, right = self._span_of(event.among)
-            canvas.put(left, y, "═" * (right - left + 1), tone)
+            if right - left > width_of(text) + 2:
+                canvas.put(left, y, "═" * (right - left + 1), tone)
         canvas.put(x, y, text, tone, bold=event.kind == "decision" or pen is BRIGHT)
         if _is_solid(event) and text.endswith(FLAT["solid"][1]):
             canvas.put(x + 1, y, text[1:-1], tone, bold=True, filled=True)
