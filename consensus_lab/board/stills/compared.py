@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.stills.events import BOXES, StillEvent
+from consensus_lab.board.stills.events import BOXES, TERM, StillEvent
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid
@@ -25,7 +25,7 @@ def compared_numbers(
     """What a round must add to its `drawn` events, so that it has all numbers that its caption compares.
 
     A node rejects a ballot because of an earlier promise, for example, which may be folded or far above. We add a mark
-    with the state that has such a number, or else one of the round's `others`, the messages that are not drawn.
+    with the state that has such a number, or else one of the `others`, the latest messages from this round backward.
     `above` has the events of the round before.
     """
     if at == 0 or deck.is_burst(at):
@@ -51,7 +51,11 @@ def compared_numbers(
             added.append(_mark_of_holders(holders, thinker, caption))
         else:
             carriers = [event for event in others if number in numbers_in(event.text)]
-            added.append(min(carriers, key=lambda event: event.fate == "lost"))
+            carrier = min(carriers, key=lambda event: (event.lane != thinker, event.fate == "lost"))
+            if carrier.ended - 1 not in deck.rounds[at].numbers:
+                text = tr("has sent {message}", message=carrier.text)
+                carrier = StillEvent("value", 0, carrier.lane, text, text)
+            added.append(carrier)
         in_sight |= _numbers_of(added)
     return added
 
@@ -93,7 +97,10 @@ def _state_on(board: Board, step: int) -> Iterator[StillEvent]:
     grid = board.body.in_fact or board.body
     for (row, key), chip in grid.cells.items():
         head = grid.columns.get(key, Column()).head.text
-        if NUMBER.fullmatch(head):  # The column belongs to a ballot.
+        term = TERM.fullmatch(chip.label or chip.text)
+        if term:
+            text = tr("has an entry of term {term}", term=term["number"])
+        elif NUMBER.fullmatch(head):  # The column belongs to a ballot.
             text = f"{words_of(chip)} ({head})"
         elif NUMBER.fullmatch(chip.text) and chip.look in BOXES:
             text = tr("has {entry}", entry=chip.text)

@@ -44,6 +44,9 @@ MOST_ROWS_IN_A_FOLD = 4
 MOST_ADDED_ROWS = 2
 """For the messages in flight that the board does not draw."""
 MOST_NOTICES = 2
+"""If more nodes than this notice the same fault, they share a mark."""
+RECENT_ROUNDS = 12
+"""How far back we look for the message that has a compared number."""
 MOST_NAMED = 5
 """The line for the messages that are not drawn names at most this many of their classes."""
 FAULTS = ("down", "cut")
@@ -114,7 +117,8 @@ class GrowingStill:
 
     def _with_compared_numbers(self, section: Section, at: int) -> Section:
         drawn = [*section.events, *self.in_flight(at)]
-        others = [event for event in self._all_events(at) if event.to]
+        recent_rounds = range(at, max(at - RECENT_ROUNDS, 0), -1)
+        others = [event for round_ in recent_rounds for event in self._all_events(round_) if event.to]
         above = self.section(at - 1, current=at).events if at > 0 else []
         added = compared_numbers(self.deck, at, drawn, others, above)
         return section._replace(events=sorted([*section.events, *added], key=rank_of))
