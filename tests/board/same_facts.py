@@ -63,8 +63,15 @@ class Picture:
         row = self.current[y]
         has_tail = any(row[x] in TAILS for x in self._xs_of(arrow.sender))
         has_tip = any(set(row[x - 1 : x + 2]) & set(TIPS[arrow.fate]) for x in self._xs_of(arrow.to))
-        has_hook = y > 0 and re.search("[╭╮]", texts[y - 1])
-        words = texts[y - 1] if has_hook else texts[y]
+        # A label above an arrow also holds for the arrows right below, if they begin where it hooks on.
+        tails = [x for x, cell in enumerate(row) if cell in TAILS]
+        words = texts[y]
+        for above in range(y - 1, -1, -1):
+            cells = {self.current[above][x] for x in tails}
+            if cells & set("╭╮"):
+                words += texts[above]
+            if not cells & TAILS:
+                break
         is_renamed = arrow.label in self.scene.board.on_arrows.values()
         has_name = is_renamed or any(name in words for name in (name_in(arrow.label), arrow.technical_name))
         return has_tail and has_tip and has_name

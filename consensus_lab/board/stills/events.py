@@ -10,6 +10,7 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Literal, NamedTuple
 
+from consensus_lab.board.slide import is_at_stake
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
 from consensus_lab.board.text import without_remark
@@ -139,6 +140,8 @@ def rank_of(event: StillEvent) -> tuple[int, int]:
         kind = "end of span"
     elif event.kind == "down" and not event.on:
         kind = "back up"
+    elif event.kind == "decision" and any(map(is_at_stake, event.chips)):  # Harm comes after the crash that causes it.
+        kind = "span"
     return event.step, ORDER_IN_A_STEP.index(kind)
 
 

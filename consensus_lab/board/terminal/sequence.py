@@ -14,7 +14,7 @@ from consensus_lab.board.legend import FLAT, fate_words
 from consensus_lab.board.slide import FAILURE, tone_in
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.terminal.canvas import Canvas
-from consensus_lab.board.terminal.fans import FATE_TONES, LOOP, Fan, FanPainter, Pen
+from consensus_lab.board.terminal.fans import FATE_TONES, LOOP, Fan, FanPainter, Pen, Placed
 from consensus_lab.board.text import shortened, width_of
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr, translated
@@ -166,6 +166,8 @@ class Lanes:
             return is_alike and _can_cross(one, other) and not is_race and stroke.part == neighbor.part
         if not (one.lane and other.lane):  # Such a mark takes its whole row.
             return False
+        if one.kind == other.kind == "write" and one.text == other.text and not (one.note or other.note):
+            return width_of(self._mark(one)[1]) < 2 * self.pitch - 2  # see `_with_short_repeats`
         (left, left_text), (right, _) = sorted([self._mark(one), self._mark(other)])
         gap = right - left - width_of(left_text)
         return gap > 0 or (gap == 0 and _is_solid(one) and _is_solid(other))  # Boxes have their own edges.
@@ -173,15 +175,30 @@ class Lanes:
     def draw(self, canvas: Canvas, rows: Iterable[list[Stroke]], statuses: Mapping[Address, Status], pen: Pen) -> None:
         """Add these rows at the bottom of the canvas. `statuses` has the nodes that are not running above them."""
         statuses = dict(statuses)
+        heading = None  # the label above the latest arrows
         for row in rows:
             if any(stroke.event.to not in ("", stroke.event.lane) for stroke in row):
-                self._draw_fan(canvas, row, statuses, pen)
+                heading = self._draw_fan(canvas, row, statuses, pen, heading)
                 continue
+            heading = None
             y = self.add_empty_row(canvas, statuses)
-            for stroke in row:
+            for stroke in self._with_short_repeats(row):
                 self._draw_mark(canvas, y, stroke.event, pen)
                 if stroke.event.kind == "down":
                     statuses[stroke.event.lane] = _status_after(stroke.event)
+
+    def _with_short_repeats(self, row: list[Stroke]) -> list[Stroke]:
+        """If several nodes write a record whose name is too long to repeat, the others get only the pencil."""
+        named = set()
+        shortened_row = []
+        for stroke in sorted(row, key=lambda stroke: self.xs.get(stroke.event.lane, 0)):
+            event = stroke.event
+            if event.kind == "write" and event.text in named and width_of(self._mark(event)[1]) >= self.pitch:
+                stroke = stroke._replace(event=event._replace(text=" "))
+            elif event.kind == "write":
+                named.add(event.text)
+            shortened_row.append(stroke)
+        return shortened_row
 
     def _draw_mark(self, canvas: Canvas, y: int, event: StillEvent, pen: Pen) -> None:
         x, text = self._mark(event)
@@ -235,7 +252,10 @@ class Lanes:
             return self._centered(text, self.left)
         return self._centered(text, self.xs.get(event.lane, (self.left + self.right) // 2))
 
-    def _draw_fan(self, canvas: Canvas, row: list[Stroke], statuses: Mapping[Address, Status], pen: Pen) -> None:
+    def _draw_fan(
+        self, canvas: Canvas, row: list[Stroke], statuses: Mapping[Address, Status], pen: Pen, heading: Placed | None
+    ) -> Placed | None:
+        """Draw a row of arrows, and return the label above it, if any. It may share the `heading` of the row before."""
         event, part = row[0].event, row[0].part
         remarks = {"leaves": tr("sent"), "arrives": tr("arrives") if event.fate == "arrived" else ""}
         fan = Fan(
@@ -247,7 +267,7 @@ class Lanes:
             hollow_tails=frozenset(self.xs[each.event.lane] for each in row if each.part in ("arrives", "earlier")),
         )
         labels, fates, above = self._fans.layout(fan)
-        if above:
+        if above and above != heading:
             canvas.put(above[0], self.add_empty_row(canvas, statuses), above[1], fan.tone, bold=pen.is_bold)
         y = self.add_empty_row(canvas, statuses)
         self._fans.draw_arrows(canvas, y, fan, pen)
@@ -255,6 +275,7 @@ class Lanes:
             canvas.put(x, y, text, fan.tone, bold=pen.is_bold)
         for x, text in fates:
             canvas.put(x, y, text, FATE_TONES.get(fan.fate, "grey"), bold=pen.is_bold)
+        return above
 
 
 def _can_cross(one: StillEvent, other: StillEvent) -> bool:

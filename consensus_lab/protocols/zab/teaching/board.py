@@ -299,7 +299,8 @@ def _logs(
 
 def _passing() -> dict[str, str]:
     """A diagram of ZAB sums up an election in one line, and omits the connections."""
-    of_election = [kind.__name__ for kind in (*captions.ELECTION, Elected)]
+    kinds = (*captions.ELECTION, m.Activated, Elected)
+    of_election = [kind.__name__ for kind in kinds]
     of_connections = [kind.__name__ for kind in (m.Connect, m.Connected, m.Closed)]
     votes = dict.fromkeys(of_election, tr("The servers exchange votes."))
     return votes | dict.fromkeys(of_connections, "")
