@@ -7,23 +7,19 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
-from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.slide import Frame, Scene, Slide
+from consensus_lab.board.tour_story import existing_tour_file
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Performance, Scenario, from_text
-from consensus_lab.scenarios.script import title_and_summary
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Choice
 
-TOUR = "tour"
-"""The name by which a user opens the tour, as in ``consensus-lab play tour``."""
 VISITORS_VERBS = ("submit", "crash", "recover", "partition", "heal")
 """A round that begins with one of these steps waits until the visitor asks for it."""
 SENTENCE_END = re.compile(r"(?<=[.?!]) |(?<=[。？！])")
@@ -43,39 +39,10 @@ class Stop(NamedTuple):
     action: Action | None  # None if the run goes on by itself, or ends here
 
 
-def tour_file() -> Path | None:
-    """The file of the tour's story. None if no subject of the course has a tour."""
-    for subject in built_in().values():
-        if subject.tour is not None:
-            return subject.material(subject.tour.story)
-    return None
-
-
-def tour_paths() -> dict[str, str]:
-    """The first story of each path through the course, by the path's description in English."""
-    for subject in built_in().values():
-        if subject.tour is not None:
-            return {description: subject.story(name) for description, name in subject.tour.paths.items()}
-    return {}
-
-
 def tour_scenario() -> Scenario:
     """The tour's story. Raises BadInput if there is none."""
-    file = _existing_tour_file()
+    file = existing_tour_file()
     return from_text(read_text(file), str(file), current_release())
-
-
-def tour_title_and_summary() -> tuple[str, str]:
-    """What a list says about the tour, in English. Raises BadInput if there is none."""
-    file = _existing_tour_file()
-    return title_and_summary(read_text(file), str(file))
-
-
-def _existing_tour_file() -> Path:
-    file = tour_file()
-    if file is None:
-        raise BadInput("no subject of the course offers a tour")
-    return file
 
 
 def tour_stops() -> list[Stop]:

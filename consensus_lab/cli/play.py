@@ -12,7 +12,7 @@ import click
 
 from consensus_lab import tui
 from consensus_lab.board.lectures import is_lecture, lecture_files
-from consensus_lab.board.tour import TOUR, tour_file
+from consensus_lab.board.tour_story import TOUR, tour_file
 from consensus_lab.cli import command_with_examples, is_terminal
 from consensus_lab.cli.arguments import COUNT, TARGET, cast_option
 from consensus_lab.installation import install_command, python_command
@@ -102,6 +102,9 @@ def command(
         return
 
     require_screen()
+    if attach is None and not (is_tour or board or lecture):
+        tui.run(scenario, step=step, view=view)
+        return
     from consensus_lab.tui.opening import free_session, open_session
 
     if is_tour:
@@ -110,9 +113,7 @@ def command(
         tui.show(free_session(board), view=view, talk=None)  # `talk` is the lecture to play, if any
     elif lecture:
         tui.show(open_session(), view=view, talk=lecture)
-    elif attach is None:
-        tui.run(scenario, step=step, view=view)
-    else:
+    elif attach is not None:
         attach_to_servers(attach, view)
 
 

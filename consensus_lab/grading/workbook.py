@@ -18,7 +18,7 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count, takewhile
 from pathlib import Path
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from consensus_lab.grading.exercise_text import (
     definitions_of,
@@ -31,7 +31,6 @@ from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.grading.projects.used_files import companions, own_modules
-from consensus_lab.grading.reports import Report
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.legacy_encodings import guess_text
@@ -39,6 +38,10 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import remembered
 from consensus_lab.scenarios.user_files import DECLARED_ENCODING, python_text, read_text
 from consensus_lab.sim.trace_files import write_whole
+
+if TYPE_CHECKING:
+    from consensus_lab.grading.reports import Report
+
 
 PRIVATE = ".consensus-lab"
 ORIGINAL = "original_exercise.py"

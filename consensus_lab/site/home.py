@@ -13,8 +13,9 @@ from typing import Any
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round
-from consensus_lab.board.tour import TOUR, tour_stops
 from consensus_lab.board.tour import Stop as TourStop
+from consensus_lab.board.tour import tour_stops
+from consensus_lab.board.tour_story import TOUR
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr

@@ -1,4 +1,4 @@
-"""Finds the files that a step needs but that a student's copy of the lesson would lack, and updates an author's copy.
+"""Finds the files that a step needs but that a student's copy of the lesson would lack.
 
 A student gets only `Lesson.files`. A step that needs any other file works for its author and for nobody else.
 """
@@ -11,11 +11,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Cast
 from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.scenarios.user_modules import CurrentSource, files_of
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.files import Step
 from consensus_lab.turns.files import load_story, load_turn
 from consensus_lab.turns.moments import moment_of
@@ -30,25 +28,6 @@ def missing_for_students(lesson: Lesson, step: Step) -> list[Path]:
         if file not in handed_out and not any(file.is_relative_to(folder) for folder in installed):
             missing.append(file)
     return missing
-
-
-def refresh_authors_copy(book: Workbook) -> None:
-    """Bring the copy in which an author tries a lesson up to date, except for its answers. Raises BadInput.
-
-    A run on the author's rule uses the modules and stories of that copy. A replaced file goes to the backups.
-    """
-    for name in book.lesson.files:
-        original = book.lesson.folder / name
-        copy = book.exercise.with_name(name)
-        if name == "exercise.py" or not original.is_file():
-            continue
-        with writing(copy):
-            content = original.read_bytes()
-            if copy.is_file():
-                if copy.read_bytes() == content:
-                    continue
-                book.back_up(copy)
-            write_whole(copy, content)
 
 
 def _whole(path: Path) -> Path:

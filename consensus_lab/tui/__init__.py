@@ -37,25 +37,38 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
     scenario. Raises consensus_lab.scenarios.user_files.BadInput if it cannot be opened, and SystemExit with code 1 if
     the screen fails.
     """
+    if name is None and step is None and view == "board":
+        view = "start"
+    if view == "start" and _has_built_in_story():
+        show(None, view=view)
+        return
     from consensus_lab.tui.opening import open_session
 
     # Open the session before Textual takes over the terminal, so that bad input is reported as plain text.
-    session = open_session(name, step=step)
-    if name is None and step is None and view == "board":
-        view = "start"
-    show(session, view=view)
+    show(open_session(name, step=step), view=view)
 
 
-def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> None:
+def _has_built_in_story() -> bool:
+    """Our own stories are known to open, so the start page need not try one."""
+    from consensus_lab.scenarios.catalogue import scenario_files
+    from consensus_lab.scenarios.descriptor import is_ours
+
+    return any(is_ours(name.partition("/")[0]) for name in scenario_files())
+
+
+def show(session: Session | None, *, view: str = "board", talk: Talk | None = None) -> None:
     """Open the screen on a session, which is a run with its branches. Return when the user leaves.
 
-    `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
+    The start page needs no session. `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
     """
     with _collector_paused() as resume:
         from consensus_lab.steps.preferences import Preferences
         from consensus_lab.tui.app import SteppingApp
 
-        app = SteppingApp(session, view=view, preferences=Preferences.of_user(), when_read=resume, talk=talk)
+        preferences = Preferences.of_user()
+        app = SteppingApp(
+            session, view=view, preferences=preferences, when_read=gc.freeze, talk=talk, when_shown=resume
+        )
         _run(app)
 
 
@@ -112,9 +125,9 @@ def refusing_input() -> Iterator[None]:
 
 @contextmanager
 def _collector_paused() -> Iterator[Callable[[], None]]:
-    """Pause the garbage collector, and yield the function that an app calls once it has loaded all steps of its run.
+    """Pause the garbage collector, and yield the function that an app calls after its first frame.
 
-    The modules and the steps stay in memory until the program ends, so scanning them would only delay the user.
+    What is loaded until then stays in memory until the program ends, so scanning it would only delay the user.
     """
     was_enabled = gc.isenabled()
 

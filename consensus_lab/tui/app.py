@@ -3,7 +3,8 @@
 Textual runs the method `action_NAME` for the action NAME of `keys.py`, and `KeysInOrder` calls `show` after it.
 The screen knows no protocol: it reads worlds and takes choices.
 
-A screen that the first frame may not show is imported by the method that opens it. See also `preloading.py`.
+A screen that the first frame may not show is imported by the method that opens it. The start page shows no run, so this
+includes the board and the step view. See also `preloading.py`.
 """
 
 from __future__ import annotations
@@ -17,61 +18,51 @@ from typing import TYPE_CHECKING, Any
 from rich.text import Text
 from textual import events
 from textual.app import SuspendNotSupported
-from textual.binding import Binding
 from textual.theme import Theme
-from textual.timer import Timer
-from textual.widgets import Static
 
-from consensus_lab.board import tour
 from consensus_lab.board.lectures import is_lecture
-from consensus_lab.board.tour import TOUR
+from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.descriptor import OwnSystem
-from consensus_lab.sim import Choice
 from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.board.menus import requests
-from consensus_lab.tui.board.model import BoardModel
-from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import SheetScreen
 from consensus_lab.tui.colours import Colours, colours_of
 from consensus_lab.tui.keys import GROUPS, bindings
-from consensus_lab.tui.next_steps import NextStep
-from consensus_lab.tui.opening import load_again, open_session
+from consensus_lab.tui.playback import Playback
 from consensus_lab.tui.preloading import Preloader
-from consensus_lab.tui.questions import Question, answer, questions
-from consensus_lab.tui.quiz import VOTING_KEYS, Votes
-from consensus_lab.tui.saving import how_to_open, rescue, save, save_as_test, save_as_text, unsaved, why_not_saved
 from consensus_lab.tui.screens.dialog import (
     AskNumber,
     ChooseDialog,
-    Dialog,
     LeaveDialog,
     Overlay,
     SearchDialog,
     close_dialogs,
 )
-from consensus_lab.tui.screens.reports import SIGNS, coverage_dialog, help_dialog, invariants_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.screens.stepping import SteppingScreen
-from consensus_lab.tui.session import Branch, LiveSession, Session
 from consensus_lab.tui.steps import CONTINUE, PREFIX
-from consensus_lab.tui.stops import Stop, offered_stops, read_stop
 from consensus_lab.tui.textual_fixes import KeysInOrder, with_wide_characters
-from consensus_lab.tui.view_model import Hidden, ViewModel
-from consensus_lab.tui.widgets.branches import tree
-from consensus_lab.tui.widgets.pane import Pane
 
 if TYPE_CHECKING:
+    from consensus_lab.board import tour
     from consensus_lab.grading.lessons import Lesson
+    from consensus_lab.sim import Choice
     from consensus_lab.tui.board.lecture import Talk
+    from consensus_lab.tui.board.model import BoardModel
+    from consensus_lab.tui.board.screen import BoardScreen
     from consensus_lab.tui.comparison import Partner
+    from consensus_lab.tui.questions import Question
     from consensus_lab.tui.screens.palette import Command
+    from consensus_lab.tui.session import Branch, Session
     from consensus_lab.tui.steps.progress import Place, Progress
     from consensus_lab.tui.steps.walk import Walk
+    from consensus_lab.tui.stops import Stop
+    from consensus_lab.tui.view_model import Hidden, ViewModel
+    from consensus_lab.tui.widgets.pane import Pane
 
 THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
 """The themes that one key cycles through. The command palette has all of them."""
@@ -93,28 +84,33 @@ class SteppingApp(KeysInOrder):
 
     CSS_PATH = "stepping.tcss"
     BINDINGS = bindings()
-    board_class = BoardScreen
 
     def __init__(
         self,
-        session: Session,
+        session: Session | None,
         *,
         view: str = "steps",
         preferences: Preferences | None = None,
         when_read: Callable[[], None] | None = None,
         talk: Talk | None = None,
+        when_shown: Callable[[], None] | None = None,
     ) -> None:
-        """`view` is "steps", "board", "start" (the start page) or "tour". `when_read` is called when all is loaded."""
+        """`view` is "steps", "board", "start" (the start page) or "tour". Only the start page needs no session.
+
+        `when_shown` is called after the first frame, and `when_read` when all steps of a run are loaded.
+        """
         super().__init__()
-        self.model = ViewModel(session)
+        if session is not None:
+            self._make_model(session)
+        self._has_only_start_page = session is None  # whether there is no board below it yet
         self.playback = Playback(self)
         self.stepping = SteppingScreen(is_covered=view != "steps")
         self.preloader = Preloader(self)
         self.board: BoardScreen | None = None  # None while the step view is in front
-        self._rounds = BoardModel(session)
+        self._rounds: BoardModel | None = None
         self.earlier_sessions: list[Session] = []  # those that the viewer has left with unsaved branches
-        self._start_of_model = session.start  # the first world of the branch for which `model` was made
         self.view = view
+        self.when_shown = when_shown
         self.when_read = when_read
         self.talk = talk  # the lecture that is being given, if any
         # The steps of a lesson: before the app starts, those to open with. Later, those that the learner has left for
@@ -125,6 +121,27 @@ class SteppingApp(KeysInOrder):
         theme = self.preferences.get("theme")
         if isinstance(theme, str) and theme in self.available_themes:
             self.theme = theme
+
+    @cached_property
+    def model(self) -> ViewModel:
+        """The step view's model. An app that has started without a session opens the first story when it needs one."""
+        from consensus_lab.tui.opening import open_session
+
+        return self._make_model(open_session())
+
+    def _make_model(self, session: Session) -> ViewModel:
+        from consensus_lab.tui.view_model import ViewModel
+
+        self._start_of_model = session.start  # the first world of the branch for which `model` was made
+        self.model = ViewModel(session)
+        return self.model
+
+    @cached_property
+    def board_class(self) -> type[BoardScreen]:
+        """A subclass may assign another."""
+        from consensus_lab.tui.board.screen import BoardScreen
+
+        return BoardScreen
 
     @property
     def session(self) -> Session:
@@ -140,7 +157,9 @@ class SteppingApp(KeysInOrder):
     @cached_property
     def tour_stops(self) -> list[tour.Stop]:
         """The opening tour, which the preloader plays before it is opened. Raises BadInput if there is none."""
-        return tour.tour_stops()
+        from consensus_lab.board.tour import tour_stops
+
+        return tour_stops()
 
     @property
     def colours(self) -> Colours:
@@ -178,7 +197,9 @@ class SteppingApp(KeysInOrder):
     @property
     def rounds(self) -> BoardModel:
         """The board's model, which has the session as rounds. It is kept while the step view is in front."""
-        if self._rounds.session is not self.session:
+        from consensus_lab.tui.board.model import BoardModel
+
+        if self._rounds is None or self._rounds.session is not self.session:
             self._rounds = BoardModel(self.session)
         return self._rounds
 
@@ -187,14 +208,18 @@ class SteppingApp(KeysInOrder):
 
     def show(self) -> None:
         """Draw the models as they are now. Before the screen is mounted there is nothing to draw on."""
+        if not self._has_only_start_page:
+            self._show_step_view()
+        for screen in self.screen_stack:
+            if isinstance(screen, SheetScreen):  # a screen that we draw ourselves, such as the board
+                screen.draw()
+
+    def _show_step_view(self) -> None:
         if self._start_of_model is not self.session.start:
             # The viewer has switched to a branch with another initial world, which may have other nodes.
             self._replace_model(self.session)
         if self.board is None and self.stepping.is_mounted:
             self.stepping.show(self.model, self.colours)
-        for screen in self.screen_stack:
-            if isinstance(screen, SheetScreen):  # a screen that we draw ourselves, such as the board
-                screen.draw()
 
     def say(self, sentence: str) -> None:
         """Show a sentence in the "why" pane, or below the board, until the next key."""
@@ -218,7 +243,7 @@ class SteppingApp(KeysInOrder):
         self.theme_changed_signal.subscribe(self, self._theme_changed)
         # After Ctrl-Z and `fg`, redraw everything, because the shell has written over the screen.
         self.app_resume_signal.subscribe(self, lambda _: self.refresh(layout=True))
-        if self.view != "steps":
+        if self.view != "steps" and not self._has_only_start_page:
             self._open_board()
             # Opening the board has cleared the notice, but a warning about the story's file must still be shown.
             self.session.notice = self.session.warning
@@ -237,8 +262,14 @@ class SteppingApp(KeysInOrder):
             failure = failure_screen(self.session.source)
             if failure:
                 self.push_screen(failure)
-        self.call_after_refresh(self._show_and_keep_loading)
-        self.call_after_refresh(self.preloader.start)
+        self.call_after_refresh(self._after_first_frame)
+
+    def _after_first_frame(self) -> None:
+        if self.when_shown is not None:
+            self.when_shown()
+        if not self._has_only_start_page:
+            self._show_and_keep_loading()
+        self.preloader.start()
 
     def _show_and_keep_loading(self) -> None:
         """Draw the steps that are loaded so far, and then start loading the rest of the run in the background."""
@@ -293,6 +324,8 @@ class SteppingApp(KeysInOrder):
         This overrides a private method, because Textual has no public hook. If Textual ever renames it, a crash will
         show Textual's own report and save no branch.
         """
+        from consensus_lab.tui.saving import rescue
+
         # `rescue` saves the branches, and returns an error that names their files. A headless app runs in a test, which
         # needs the original error.
         reported = error if self.is_headless else rescue(self.session, error)
@@ -302,6 +335,9 @@ class SteppingApp(KeysInOrder):
 
     def open(self, name: str) -> None:
         """Open another scenario, a lecture or the tour at its beginning, or the steps of a lesson."""
+        from consensus_lab.tui.opening import open_session
+
+        self._ensure_board()
         self.walk = None
         if self.talk:
             self.talk.close_slide()
@@ -419,6 +455,8 @@ class SteppingApp(KeysInOrder):
 
     def leave_steps_for(self, session: Session, walk: Walk) -> None:
         """Show a free board, from which Escape returns to these steps."""
+        from consensus_lab.tui.board.menus import requests
+
         self.talk = None
         if self.board is None:
             self._open_board()
@@ -447,7 +485,7 @@ class SteppingApp(KeysInOrder):
     def change_to(self, session: Session) -> None:
         """Show another session. Old sessions with unsaved branches stay reachable through the list of branches."""
         others = [other for other in (*self.earlier_sessions, self.session) if other is not session]
-        self.earlier_sessions = [other for other in others if unsaved(other)]
+        self.earlier_sessions = [other for other in others if other.unsaved_branches]
         self._show_session(session)
 
     def _remember_the_story(self) -> None:
@@ -464,8 +502,8 @@ class SteppingApp(KeysInOrder):
         """Make a view model for this session. If it has the same nodes as the old one, keep the viewer's settings."""
         old_model = self.model
         old_nodes = self._start_of_model.cast.addresses
-        self._start_of_model = session.start
-        self.model = ViewModel(session, speed=old_model.speed)
+        self._make_model(session)
+        self.model.speed = old_model.speed
         if set(self.model.nodes) == set(old_nodes):
             self.model.node = old_model.node
             self.model.hidden = old_model.hidden
@@ -474,6 +512,9 @@ class SteppingApp(KeysInOrder):
 
     def action_reload(self, *, quietly: bool = False) -> None:
         """Load the session's files again, and return to the same step. With `quietly`, report only a changed run."""
+        from consensus_lab.tui.opening import load_again
+        from consensus_lab.tui.session import LiveSession
+
         if isinstance(self.session, LiveSession):
             return  # It follows real servers, so it is always up to date.
         try:
@@ -562,7 +603,8 @@ class SteppingApp(KeysInOrder):
 
     def on_stepping_screen_in_front(self) -> None:
         """Resume automatic playing, which has waited while a dialog was open. Textual calls this when it closes."""
-        self.playback.restart_timer()
+        if not self._has_only_start_page:
+            self.playback.restart_timer()
 
     def action_faster(self, direction: int) -> None:
         self.model.faster(direction)
@@ -578,6 +620,8 @@ class SteppingApp(KeysInOrder):
 
         It lists the usual conditions, and the viewer may also type another.
         """
+        from consensus_lab.tui.stops import offered_stops
+
         entries = [*first_entries, *offered_stops(self.model.nodes, self.model.labels.names)]
         example = tr("a claim such as '{node} decided'", node=self.model.nodes[-1])
         return SearchDialog(title, entries, free=True, placeholder=example)
@@ -590,6 +634,9 @@ class SteppingApp(KeysInOrder):
 
     def _read_stop(self, text: str) -> Stop | None:
         """Parse a condition at which to stop. If the text is not one, tell the viewer why and return None."""
+        from consensus_lab.scenarios.claims import BadClaim
+        from consensus_lab.tui.stops import read_stop
+
         try:
             return read_stop(text, self.model.labels.names, self.session.start)
         except BadClaim as error:
@@ -619,17 +666,7 @@ class SteppingApp(KeysInOrder):
         """Handle a click on a line of a pane. `event.what` is the value that the line stands for, such as a branch."""
         if event.model is not self.model:
             return  # Another story was opened while the click was on its way.
-        match event.what:
-            case NextStep() as next_step:
-                self.model.take(next_step.choice)
-            case Branch() as branch:
-                self.session.switch(branch)
-            case tuple(tree_path):  # an item in a tree of fields, which the click opens or closes
-                self.model.opened ^= {tree_path}
-            case int(row):  # a row of the diagram, which is numbered like its step
-                self.session.goto(row)
-            case str(node):
-                self.model.node = node
+        self.model.pick(event.what)
         self.show()
 
     def take(self, choice: Choice) -> None:
@@ -668,6 +705,8 @@ class SteppingApp(KeysInOrder):
 
     def action_branches(self) -> None:
         """List the branches of this session, and below them those of each earlier one, under its title."""
+        from consensus_lab.tui.widgets.branches import tree
+
         entries: list[tuple[str, Branch | None]] = list(tree(self.session))
         for earlier in reversed(self.earlier_sessions):
             entries.append((translated(earlier.title), None))
@@ -704,6 +743,8 @@ class SteppingApp(KeysInOrder):
 
     def action_save(self, form: str) -> None:
         """Save the current branch as a "trace", as a scenario in "text", or as a "test"."""
+        from consensus_lab.tui.saving import how_to_open, save, save_as_test, save_as_text, why_not_saved
+
         try:
             if form == "trace":
                 path = save(self.session)
@@ -718,7 +759,8 @@ class SteppingApp(KeysInOrder):
 
     async def action_quit(self) -> None:
         """End the program. If branches are unsaved, ask first, unless that question is already open."""
-        unsaved_count = sum(len(unsaved(session)) for session in (*self.earlier_sessions, self.session))
+        sessions = [] if self._has_only_start_page else [*self.earlier_sessions, self.session]
+        unsaved_count = sum(len(session.unsaved_branches) for session in sessions)
         if unsaved_count and not isinstance(self.screen, LeaveDialog):
             self.ask(LeaveDialog(unsaved_count), self._leave)
         else:
@@ -727,11 +769,13 @@ class SteppingApp(KeysInOrder):
 
     def _leave(self, should_save: bool) -> None:
         """End the program, and tell how to open the saved branches. If one cannot be saved, stay."""
+        from consensus_lab.tui.saving import how_to_open, save_as_text, why_not_saved
+
         instructions = []
         if should_save:
             try:
                 for session in (*self.earlier_sessions, self.session):
-                    for branch in unsaved(session):
+                    for branch in session.unsaved_branches:
                         path = save_as_text(session, branch)
                         instructions.append(runnable(how_to_open(path)))
             except (OSError, BadInput) as error:
@@ -746,6 +790,8 @@ class SteppingApp(KeysInOrder):
 
         The diagram then marks the steps that caused it. If such marks are showing, this key only removes them.
         """
+        from consensus_lab.tui.questions import questions
+
         if self.model.marked:
             self.model.marked = frozenset()
             return
@@ -757,6 +803,8 @@ class SteppingApp(KeysInOrder):
 
     def _answer(self, question: Question) -> None:
         """Answer one of the viewer's "why?" questions: list the steps that caused it, and mark them in the diagram."""
+        from consensus_lab.tui.questions import answer
+
         causes = answer(question, self.session)
         self.model.marked = frozenset(step_number for _, step_number in causes)
         # Each entry of the dialog is a text and the step to go to. An entry with None cannot be chosen.
@@ -771,8 +819,16 @@ class SteppingApp(KeysInOrder):
         """Put the board on top of the step view."""
         self.playback.play(False)
         self.session.notice = ""
-        self.board = self.board_class()
+        if self.board is None:
+            self.board = self.board_class()
         self.push_screen(self.board)
+
+    def _ensure_board(self) -> None:
+        """Open the board if the app has started without it. Call this when the start page has closed."""
+        if self._has_only_start_page:
+            self._open_board()
+            self._has_only_start_page = False
+            self._show_and_keep_loading()
 
     async def action_change_view(self) -> None:
         """Switch from the step view to the board, or back. Both show the state at the session's cursor."""
@@ -822,9 +878,13 @@ class SteppingApp(KeysInOrder):
         self.model.ahead = not self.model.ahead
 
     def action_claims(self) -> None:
+        from consensus_lab.tui.screens.reports import invariants_dialog
+
         self.push_screen(invariants_dialog(self.in_sight.world, self.colours))
 
     def action_coverage(self) -> None:
+        from consensus_lab.tui.screens.reports import coverage_dialog
+
         self.push_screen(coverage_dialog(self.session))
 
     def action_next_theme(self) -> None:
@@ -843,144 +903,25 @@ class SteppingApp(KeysInOrder):
             self.say(tr("Cannot save a picture here: {reason}.", reason=error.strerror))
 
     def action_help(self) -> None:
+        from consensus_lab.tui.screens.reports import SIGNS
+
         self.push_screen(help_dialog(GROUPS, SIGNS))
 
     def action_command_palette(self) -> None:
         from consensus_lab.tui.screens.palette import Palette
 
+        if self._has_only_start_page and self.board is None:
+            self.board = self.board_class()  # The palette offers its keys.
         if not isinstance(self.screen, Palette):
             self.ask(Palette(self), self._run_palette_command)
 
     def _run_palette_command(self, command: Command) -> None:
         if not command.keeps_dialogs_open:
             close_dialogs(above=self.stepping)
+            self._ensure_board()
         self.call_next(command.run)
         self.call_next(self.show)
 
     def action_help_quit(self) -> None:
         """Textual calls this for Ctrl-C."""
         self.say(tr("Press q to leave."))
-
-
-# -- playing -----------------------------------------------------------------------------------------------------------
-
-SECONDS_PER_WORD = 0.3
-"""The seconds that a viewer gets for each word of narration, at the default speed of 2 steps a second."""
-
-
-class Playback:
-    """Moves the cursor of the step view, on a key press or by a timer.
-
-    A story may have polls, which ask the audience what happens next. Every move goes through `advance`, so that no move
-    skips a poll.
-    """
-
-    def __init__(self, app: SteppingApp) -> None:
-        self.app = app
-        self._timer: Timer | None = None
-
-    def play(self, playing: bool) -> None:
-        """Start or stop taking steps by timer. While a dialog is open, no step is taken."""
-        self.app.model.playing = playing
-        if self._timer is not None:
-            self._timer.stop()
-        self._timer = self.app.set_timer(self._pause(), self._tick) if playing else None
-
-    def restart_timer(self) -> None:
-        """If the run is playing, let the pause before its next step begin again."""
-        self.play(self.app.model.playing)
-
-    def _pause(self) -> float:
-        """The seconds until the next step. Where there is narration, that is long enough to read it."""
-        word_count = sum(len(sentence.split()) for sentence in self.app.session.narration())
-        default_speed = 2  # steps a second
-        # Count in steps, so that a higher speed shortens the time for reading, too.
-        reading_time_in_steps = default_speed * SECONDS_PER_WORD * word_count
-        return max(1, reading_time_in_steps) / self.app.model.speed
-
-    def _tick(self) -> None:
-        """Take one step. Stop where nothing can happen, at a breakpoint, and where an invariant is violated."""
-        model = self.app.model
-        session = self.app.session
-        if not (model.playing and self.app.stepping.is_active):
-            # At a high speed, this call may already be on its way when a key stops playing or opens a dialog.
-            return
-        old_violation_count = len(session.violations)
-        old_cursor = session.cursor
-        has_moved = self.advance(model.forward) and session.cursor > old_cursor
-        goes_on = has_moved and len(session.violations) <= old_violation_count
-        self.play(goes_on and model.reached_breakpoint() is None)
-        self.app.show()
-
-    def advance(self, move: Callable[[], object], answered_position: int = -1) -> bool:
-        """Call `move`, which moves the cursor, and return True. If it skips a poll, stop there and return False.
-
-        A poll asks the audience what happens next. Once they have voted, the move is made again, with that poll's
-        position as `answered_position`, so that it is not asked twice.
-        """
-        session = self.app.session
-        old_branch = session.branch
-        old_cursor = session.cursor
-        old_seen = old_branch.seen
-        # Only by making the move do we learn where it ends.
-        move()
-        first_unasked = max(old_cursor, answered_position + 1)
-        poll_positions = session.open_questions
-        skipped_polls = [position for position in poll_positions if first_unasked <= position < session.cursor]
-        if not skipped_polls or session.branch is not old_branch:
-            self._reveal_answers(since=old_cursor)
-            return True
-
-        # Take the move back. Its steps must not count as seen, or the diagram would give the answer away.
-        position = skipped_polls[0]
-        old_branch.seen = old_seen
-        session.goto(position)
-        self._reveal_answers(since=old_cursor)
-        self.app.model.playing = False
-        votes = Votes(session.polls[position])
-
-        def go_on(_: bool) -> None:
-            session.take_votes(position, votes)
-            self.advance(move, answered_position=position)
-
-        self.app.ask(PollDialog(votes), go_on)
-        return False
-
-    def _reveal_answers(self, since: int) -> None:
-        """Announce the right answer of each poll whose outcome lies between the position `since` and the cursor."""
-        session = self.app.session
-        for outcome_position, votes in session.proofs:  # one pair for each poll that the audience has voted on
-            if since < outcome_position <= session.cursor:
-                votes.revealed = True
-                session.notice = f"{session.notice} {votes.verdict}".lstrip()
-
-
-class PollDialog(Dialog):
-    """Asks the audience what happens next, and counts their votes. It closes with True to go on, or None to stay."""
-
-    BINDINGS = [
-        *(Binding(key, f"vote('{key}')", "vote") for key in VOTING_KEYS.split(",")),
-        Binding("right,pagedown,full_stop,right_square_bracket,end", "dismiss(True)", "go on"),
-        Binding("left,pageup", "dismiss(None)", "back"),
-    ]
-
-    def __init__(self, votes: Votes) -> None:
-        self.votes = votes
-        self.text = Static()
-        super().__init__(tr("what happens next?"), self.text)
-        self._draw()
-
-    def _draw(self) -> None:
-        question = translated(self.votes.poll.question)
-        answers = "\n".join(self.votes.answers(self.app.size.width - 4))
-        self.text.update(Text.assemble((question, "bold"), f"\n{answers}"))
-        self.box.border_subtitle = Text(self.votes.hint)
-
-    def action_vote(self, key: str) -> None:
-        """Count a key as a vote if it is one. Otherwise Escape stays before the poll, and Enter or Space goes on."""
-        if self.votes.press(key):
-            self._draw()
-        elif key == "escape":
-            self.dismiss(None)
-        elif key != "comma":  # A comma only separates typed totals, and means nothing otherwise.
-            self.dismiss(True)

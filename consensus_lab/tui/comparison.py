@@ -38,9 +38,9 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet, SheetScreen
 from consensus_lab.tui.colours import colours_of
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.screens.catalogue import title_of
 from consensus_lab.tui.screens.dialog import Overlay
 from consensus_lab.tui.session import Branch, Session
+from consensus_lab.tui.titles import title_of
 from consensus_lab.tui.view_model import ViewModel
 from consensus_lab.tui.widgets.pane import Pane
 from consensus_lab.tui.widgets.space_time import LaneHeads, SpaceTimeView

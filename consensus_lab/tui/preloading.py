@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from textual.timer import Timer
 
-from consensus_lab.board.tour import TOUR, tour_scenario
+from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.bad_input import BadInput
 
 if TYPE_CHECKING:
@@ -32,8 +32,14 @@ PAUSE_AFTER_KEY = 0.25
 
 
 def _imports(*modules: str) -> list[Job]:
-    """A job for each of these modules of the screen."""
-    return [partial(import_module, f"{__package__}.{module}") for module in modules]
+    """A job for each of these modules of the package."""
+    return [partial(import_module, f"consensus_lab.{module}") for module in modules]
+
+
+def _read_tour() -> None:
+    from consensus_lab.board.tour import tour_scenario
+
+    tour_scenario()
 
 
 class Preloader:
@@ -47,12 +53,16 @@ class Preloader:
     def start(self) -> None:
         """Call this after the first frame. The screens that the user will most likely open are loaded first."""
         if self._app.view == "start":
+            # Whatever the user opens needs a board. Importing its parts from the bottom up keeps each job short.
+            self._jobs += _imports("sim", "narrator.rounds", "board.scenes", "board.deck", "board.terminal")
+            self._jobs += [*_imports("tui.board.screen", "tui.view_model"), lambda: self._app.rounds]
             # A new user's Enter opens the tour. Reading its story imports its protocol, and then it can be played.
-            self._jobs += [*_imports("board.tour"), tour_scenario, lambda: self._app.tour_stops]
+            self._jobs += [*_imports("tui.board.tour"), _read_tour, lambda: self._app.tour_stops]
         if self._app.view in ("start", TOUR):
-            self._jobs += _imports("steps.walk", "steps.screen")
-        self._jobs.append(self._app.stepping.build)
-        self._jobs += _imports("board.start", "screens.palette", "screens.settings", "comparison", "board.lecture")
+            self._jobs += _imports("tui.steps.walk", "tui.steps.screen")
+        self._jobs += [*_imports("tui.screens.panes"), self._app.stepping.build]
+        self._jobs += _imports("board.terminal.growing", "tui.board.start", "tui.screens.catalogue")
+        self._jobs += _imports("tui.screens.palette", "tui.screens.settings", "tui.comparison", "tui.board.lecture")
         self._continue_in(PAUSE_BETWEEN_JOBS)
 
     def put_first(self, job: Job) -> None:

@@ -88,12 +88,7 @@ def why_not_saved(error: OSError | BadInput) -> str:
 
 
 def unsaved(session: Session) -> list[Branch]:
-    """The branches that the viewer has made, and that have steps which were not saved yet.
-
-    The main branch is the story itself, so it counts only in a session without a story (`session.free`).
-    """
-    viewers_branches = [branch for branch in session.branches if branch.parent is not None or session.free]
-    return [branch for branch in viewers_branches if len(branch.steps) > branch.saved]
+    return session.unsaved_branches
 
 
 def save_as_test(session: Session) -> Path:

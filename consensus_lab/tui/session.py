@@ -457,6 +457,15 @@ class Session:
             self.notice = describe_error(error)
             return None
 
+    @property
+    def unsaved_branches(self) -> list[Branch]:
+        """The branches that the viewer has made, and that have steps which were not saved yet.
+
+        The main branch is the story itself, so it counts only in a session without a story (`free`).
+        """
+        viewers_branches = [branch for branch in self.branches if branch.parent is not None or self.free]
+        return [branch for branch in viewers_branches if len(branch.steps) > branch.saved]
+
     def switch(self, branch: Branch) -> None:
         """Go to another branch, at the furthest position that the viewer has seen there."""
         self.branch = branch

@@ -37,7 +37,7 @@ from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.labels import Labels
 from consensus_lab.tui.next_steps import NextStep, next_steps
-from consensus_lab.tui.session import Session
+from consensus_lab.tui.session import Branch, Session
 from consensus_lab.tui.stops import Stop
 
 SPEEDS = (0.5, 1.0, 2.0, 4.0, 8.0, 16.0, 32.0)
@@ -189,6 +189,20 @@ class ViewModel:
         if self.session.cursor != cursor:
             missing = "There is no step {cursor}: this branch has steps 0 to {steps}."
             self.session.notice = tr(missing, cursor=cursor, steps=len(self.session.steps))
+
+    def pick(self, what: object) -> None:
+        """Act on a click on a line of a pane. `what` is the value that the line stands for, such as a branch."""
+        match what:
+            case NextStep() as next_step:
+                self.take(next_step.choice)
+            case Branch() as branch:
+                self.session.switch(branch)
+            case tuple(tree_path):  # an item in a tree of fields, which the click opens or closes
+                self.opened ^= {tree_path}
+            case int(row):  # a row of the diagram, which is numbered like its step
+                self.session.goto(row)
+            case str(node):
+                self.node = node
 
     def take(self, choice: Choice | None = None) -> bool:
         """Take this choice, by default the chosen step. If it is impossible, say why and return False."""

@@ -29,7 +29,6 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim.trace_files import write_whole
-from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.taking import take_answers, take_progress
@@ -388,3 +387,22 @@ def _spare_folder(lesson: Lesson) -> Path:
     home = Path.home() / SPARE_HOME
     names = (lesson.name if number == 1 else f"{lesson.name}-{number}" for number in count(1))
     return next(home / name for name in names if not os.path.lexists(home / name))
+
+
+def refresh_authors_copy(book: Workbook) -> None:
+    """Bring the copy in which an author tries a lesson up to date, except for its answers. Raises BadInput.
+
+    A run on the author's rule uses the modules and stories of that copy. A replaced file goes to the backups.
+    """
+    for name in book.lesson.files:
+        original = book.lesson.folder / name
+        copy = book.exercise.with_name(name)
+        if name == "exercise.py" or not original.is_file():
+            continue
+        with writing(copy):
+            content = original.read_bytes()
+            if copy.is_file():
+                if copy.read_bytes() == content:
+                    continue
+                book.back_up(copy)
+            write_whole(copy, content)

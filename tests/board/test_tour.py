@@ -8,7 +8,8 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.focus.words import MOST_LINES, lines_of
-from consensus_lab.board.tour import tour_paths, tour_scenario, tour_stops
+from consensus_lab.board.tour import tour_scenario, tour_stops
+from consensus_lab.board.tour_story import tour_paths
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import scenario_files
 

@@ -19,7 +19,7 @@ from consensus_lab.site.pages import expand
 from consensus_lab.site.widgets.figures import all_widgets
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.screens.catalogue import about
+from consensus_lab.tui.titles import about
 from tests.protocols import guide
 from tests.tui.screens import running, screen_text
 

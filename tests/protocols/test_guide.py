@@ -29,7 +29,8 @@ from consensus_lab.site.figures import playground
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.comparison import partners
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.screens.catalogue import Catalogue, title_of
+from consensus_lab.tui.screens.catalogue import Catalogue
+from consensus_lab.tui.titles import title_of
 from tests.board.test_after_faults import free, scenes
 from tests.conftest import REPO
 from tests.protocols import guide

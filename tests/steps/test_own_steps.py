@@ -16,13 +16,13 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in
 from consensus_lab.grading.workbook import start
 from consensus_lab.steps.checking import problems_of
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.handed_out import refresh_authors_copy
 from consensus_lab.steps.methods import starting_method, with_method
 from consensus_lab.steps.replay import replay
 from consensus_lab.steps.searchable import can_search
 from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.preview import preview
 from consensus_lab.turns.slides import TurnSlide
+from consensus_lab.work.folders import refresh_authors_copy
 from tests.steps.own_lesson import TURN, edit, invoke
 
 RUNS = {f"second-request.{move}.txt" for move in ("switch", "refuse", "announce")}

@@ -87,7 +87,7 @@ def test_the_checker_and_unopened_stories_are_left_out_and_the_next_screen_follo
 def test_a_list_has_the_title_and_the_summary_of_the_story_itself(name):
     from consensus_lab.board.tour import tour_scenario
     from consensus_lab.scenarios.scenario import load_scenario
-    from consensus_lab.tui.screens.catalogue import about
+    from consensus_lab.tui.titles import about
 
     story = tour_scenario() if name == "tour" else load_scenario(name)
     assert about(name) == (story.title, story.summary)

@@ -13,27 +13,12 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from consensus_lab.board.slide import FAILURE
-from consensus_lab.board.text import letter_width, printable, width_of
+from consensus_lab.board.spans import Line as Line
+from consensus_lab.board.spans import Span as Span
+from consensus_lab.board.spans import Spot as Spot
+from consensus_lab.board.spans import length_of as length_of
+from consensus_lab.board.text import letter_width, printable
 from consensus_lab.presentation.picture import COLOUR_WORD, Tone
-
-
-class Span(NamedTuple):
-    """Text in one style. The tone is a key of `legend.COLOURS`; filled text has the color of the ground on it."""
-
-    text: str
-    tone: str = "ink"
-    bold: bool = False
-    filled: bool = False
-
-
-class Spot(NamedTuple):
-    """A rectangle, and what a click on it means: a node, a message, the number of a round, or what a screen adds."""
-
-    x: int
-    y: int
-    width: int
-    height: int
-    what: object
 
 
 class Area(NamedTuple):
@@ -63,7 +48,6 @@ class Area(NamedTuple):
         return self.top + self.height // 2
 
 
-Line = list[Span]
 BLANK = Span(" ")
 """A cell on which nothing has been drawn. A space that was written is equal to it, but is another object."""
 
@@ -171,11 +155,6 @@ def _cells(text: str, tone: str, bold: bool, filled: bool) -> tuple[Span, ...]:
             before = -1 if cells[-1].text else -2
             cells[before] = cells[before]._replace(text=cells[before].text + letter)
     return tuple(cells)
-
-
-def length_of(spans: Iterable[Span]) -> int:
-    """The number of cells that these spans take."""
-    return sum(width_of(span.text) for span in spans)
 
 
 def colored(text: str, tone: str = "ink", bold: bool = False) -> Line:

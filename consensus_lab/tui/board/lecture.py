@@ -24,7 +24,7 @@ from consensus_lab.tui.keys import LECTURE_GROUPS, every_key
 from consensus_lab.tui.opening import free_session, of_performance
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
 from consensus_lab.tui.request.sheets import on_a_slide
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.session import Session
 from consensus_lab.turns.slides import TurnSlide, turns_in
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span
 from consensus_lab.language.sentences import tr
+from consensus_lab.tui.board.key_row import key_row
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.quiz import Votes
-from consensus_lab.tui.steps.layout import heading, key_row, most_rows, picture_page, words_of
+from consensus_lab.tui.steps.layout import heading, most_rows, picture_page, words_of
 from consensus_lab.tui.steps.turn import SIGNS, verdict_sheet
 from consensus_lab.turns.slides import Click, TurnSlide
 

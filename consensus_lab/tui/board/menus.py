@@ -41,6 +41,7 @@ from consensus_lab.sim import (
 from consensus_lab.sim.faults import Wipe, while_sending, why_never_fails
 from consensus_lab.sim.moves import distinct
 from consensus_lab.sim.network import Envelope
+from consensus_lab.tui.board.key_row import Pressed as Pressed
 from consensus_lab.tui.board.model import AHEAD, BoardModel
 from consensus_lab.tui.describe import branch_name
 
@@ -51,12 +52,6 @@ Addressed = Envelope | Deliver
 """A message with its sender and its receiver."""
 Fate = Callable[[Envelope, World], Choice]
 """Makes the choice with which something happens to a message in flight, such as its loss."""
-
-
-class Pressed(NamedTuple):
-    """The meaning of a click or of an entry that does what a key does."""
-
-    action: str
 
 
 class Offer(NamedTuple):

@@ -9,14 +9,12 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from functools import cached_property, lru_cache
+from typing import TYPE_CHECKING
 
 from consensus_lab.board.branch_rounds import CALM
 from consensus_lab.board.branches import leave_story, next_round, why_nothing
 from consensus_lab.board.deck import WHOLE, Deck
 from consensus_lab.board.slide import Frame, Slide
-from consensus_lab.board.stills import Still, authors_still
-from consensus_lab.board.stills.growing import GrowingStill
-from consensus_lab.board.terminal.growing import GrowingDiagram
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out
@@ -24,6 +22,11 @@ from consensus_lab.sim import Choice, Pick, RuleFailed, World, WorldStep
 from consensus_lab.tui.describe import branch_name, describe_error
 from consensus_lab.tui.quiz import Votes
 from consensus_lab.tui.session import Branch, LiveSession, Session
+
+if TYPE_CHECKING:
+    from consensus_lab.board.stills import Still
+    from consensus_lab.board.terminal.growing import GrowingDiagram
+
 
 AT_ONCE = 1_000
 """The steps of a long trace that are read before its first round is shown. No round reaches across their end."""
@@ -108,6 +111,9 @@ class BoardModel:
     @property
     def diagram(self) -> GrowingDiagram:
         """The sequence diagram of the present branch. An author's plan holds only for the story's own run."""
+        from consensus_lab.board.stills.growing import GrowingStill
+        from consensus_lab.board.terminal.growing import GrowingDiagram
+
         deck = self.deck
         story = self.session.performance
         follows_script = story is not None and self.in_the_story and len(deck.steps) <= len(story.trace)
@@ -118,6 +124,8 @@ class BoardModel:
 
     @cached_property
     def _authors_still(self) -> Still | None:
+        from consensus_lab.board.stills import authors_still
+
         story = self.session.performance
         return None if story is None or self.session.free else authors_still(story)
 

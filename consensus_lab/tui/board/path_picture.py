@@ -5,8 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from consensus_lab.board.terminal import Span, Spot
-from consensus_lab.board.terminal.canvas import length_of
+from consensus_lab.board.spans import Span, Spot, length_of
 from consensus_lab.language.line_breaks import beginning, columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet

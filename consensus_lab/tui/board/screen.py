@@ -21,7 +21,7 @@ from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, ton
 from consensus_lab.tui.board.what_if import MENUS, Line
 from consensus_lab.tui.keys import BOARD_GROUPS, Groups, board_bindings
 from consensus_lab.tui.opening import free_session
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp

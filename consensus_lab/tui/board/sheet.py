@@ -17,7 +17,7 @@ from textual.strip import Strip
 from textual.widget import Widget
 
 from consensus_lab.board.legend import COLOURS
-from consensus_lab.board.terminal import Span, Spot
+from consensus_lab.board.spans import Span, Spot
 from consensus_lab.language.line_breaks import columns, lines
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import runnable

@@ -9,23 +9,22 @@ from rich.text import Text
 from textual.binding import Binding
 
 from consensus_lab.board.lectures import is_lecture, lecture_files
-from consensus_lab.board.terminal import Span, Spot
-from consensus_lab.board.tour import TOUR
+from consensus_lab.board.spans import Span, Spot
+from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.scenarios.chapters import chapters, key_stories
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.tui.board.menus import Pressed
+from consensus_lab.tui.board.key_row import Offer, Pressed, key_row
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.colours import colours_of
 from consensus_lab.tui.keys import START_GROUPS, every_key
-from consensus_lab.tui.screens.catalogue import Catalogue, about
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps import CONTINUE
-from consensus_lab.tui.steps.layout import Offer, key_row
+from consensus_lab.tui.titles import about
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp
@@ -130,6 +129,8 @@ class StartPage(SheetScreen):
         self.app.push_screen(help_dialog(START_GROUPS, signs))
 
     def action_search(self) -> None:
+        from consensus_lab.tui.screens.catalogue import Catalogue
+
         rows = self.path.rows
         lessons = {name: row.label for name, row in rows.items() if name != TOUR}
         if self.is_on_path and self.chosen != TOUR:

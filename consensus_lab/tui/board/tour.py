@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 from textual.binding import Binding
 
 from consensus_lab.board.terminal import Span, Spot, draw_picture, motion_seconds
-from consensus_lab.board.tour import Action, Stop, tour_paths, tour_stops
+from consensus_lab.board.tour import Action, Stop, tour_stops
+from consensus_lab.board.tour_story import tour_paths
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.keys import TOUR_GROUPS, every_key
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps import CONTINUE
 
 if TYPE_CHECKING:

@@ -3,24 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import cache
 from itertools import groupby
 
-from consensus_lab.board.lectures import is_lecture
-from consensus_lab.board.lectures.reading import load_lecture
-from consensus_lab.board.tour import TOUR, tour_title_and_summary
-from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.catalogue import scenario_path
 from consensus_lab.scenarios.chapters import key_stories, listed_stories, search
-from consensus_lab.scenarios.descriptor import is_ours
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.script import title_and_summary
-from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.tui.screens.chapter_terms import chapter_title, term_in
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
+from consensus_lab.tui.titles import about, title_of
 
 
 class Catalogue(SearchDialog):
@@ -98,36 +89,6 @@ def _protocol_of(name: str) -> str:
     return protocol
 
 
-def about(name: str) -> tuple[str, str]:
-    """The title and the summary of a story, a free board, a lecture or the tour."""
-    if name == TOUR:
-        return tour_title_and_summary()
-    if is_lecture(name):
-        # A lecture has a file for each language, so we don't cache it.
-        try:
-            lecture = load_lecture(name)
-        except BadInput as error:  # The lecture of another package must not stop the start page.
-            return name, str(error)
-        return lecture.title, lecture.point  # Its main point serves as its summary.
-    return _about_story(name)
-
-
-@cache
-def _about_story(name: str) -> tuple[str, str]:
-    """The title and the summary of a story, in English. If it cannot be read, its name and the error."""
-    if name in free_boards():
-        return free_boards()[name].title, ""
-    try:
-        file = scenario_path(name)
-        if file.suffix == ".txt" and is_ours(_protocol_of(name)):
-            # Our own stories are known to load. Doing so would import their protocol, and for some the checker.
-            return title_and_summary(read_text(file), str(file))
-        story = load_scenario(name)
-    except BadInput as error:
-        return name, str(error)
-    return story.title, story.summary
-
-
 def _english_title(name: str) -> str:
     title, _ = about(name)
     return title
@@ -136,9 +97,3 @@ def _english_title(name: str) -> str:
 def _translated_summary(name: str) -> str:
     _, summary = about(name)
     return translated(summary)
-
-
-def title_of(name: str) -> str:
-    """The title of a story, a free board or a lecture, in the reader's language."""
-    title, _ = about(name)
-    return translated(title)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 
 from rich.console import Console, ConsoleOptions
@@ -14,7 +14,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import World
 from consensus_lab.sim.coverage import LEGEND, Coverage
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.keys import Groups
 from consensus_lab.tui.screens.dialog import TextDialog
 from consensus_lab.tui.session import Session
 from consensus_lab.tui.widgets.pane import wrapped
@@ -38,23 +37,6 @@ SIGNS = (
     *WORDS.items(),
 )
 """The signs of the step view, each with its meaning."""
-
-
-def help_dialog(groups: Groups, signs: Sequence[tuple[str | Text, str]] = ()) -> TextDialog:
-    """List the keys of a view by their purpose, and then its `signs`, which are the marks in its pictures."""
-    table = Table.grid(padding=(0, 2))
-    table.add_column(no_wrap=True, justify="right")
-    table.add_column()
-    for title, keys in groups.items():
-        table.add_row("", Text(tr(title), "bold italic"))
-        for key in keys:
-            table.add_row(Text(key.shown, "bold"), tr(key.does))
-    if signs:
-        table.add_row("", Text(tr("What the marks mean"), "bold italic"))
-    for sign, meaning in signs:
-        table.add_row(Text.assemble(sign, style="bold"), tr(meaning))
-    hint = tr("↑↓ scrolls · end: the marks · esc closes" if signs else "↑↓ scrolls · esc closes")
-    return TextDialog(tr("help"), table, hint=hint)
 
 
 def invariants_dialog(world: World, colours: Colours) -> TextDialog:

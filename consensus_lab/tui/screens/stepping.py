@@ -2,37 +2,19 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING, cast
+
 from textual.app import ComposeResult
-from textual.containers import Horizontal, Vertical
+from textual.containers import Vertical
 from textual.message import Message
 from textual.screen import Screen
-from textual.widgets import Footer
 
-from consensus_lab.language.sentences import tr
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.layout import SHORT, TALL, Layout, arrange
-from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.bar import Bar, Status
-from consensus_lab.tui.widgets.branches import Branches
-from consensus_lab.tui.widgets.nodes import Display, Nodes
-from consensus_lab.tui.widgets.pane import Pane
-from consensus_lab.tui.widgets.queue import Hint, Queue
-from consensus_lab.tui.widgets.space_time import LaneHeads, SpaceTimeView
-from consensus_lab.tui.widgets.why import Rule, Why
 
-
-class Diagram(Vertical):
-    """The space-time diagram below the names of its lanes. They are shown and hidden together."""
-
-    ALLOW_MAXIMIZE = True
-
-
-class FixedFooter(Footer):
-    """A footer that is built only once. All panes have the same keys, so it need not change with the focus."""
-
-    async def recompose(self) -> None:
-        if not self.children:
-            await super().recompose()
+if TYPE_CHECKING:
+    from consensus_lab.tui.view_model import ViewModel
+    from consensus_lab.tui.widgets.bar import Bar
 
 
 class SteppingScreen(Screen[None]):
@@ -70,24 +52,9 @@ class SteppingScreen(Screen[None]):
     def compose(self) -> ComposeResult:
         if not self._wants_panes:
             return
-        yield Bar("bar")
-        yield Status("status")
-        with Horizontal(id="main"):
-            with Diagram(id="diagram") as diagram:
-                diagram.border_title = tr("space-time")
-                yield LaneHeads("heads")
-                yield SpaceTimeView()
-            # Beside the diagram are two containers of panes. They are stacked, unless the window is wide.
-            with Vertical(id="side"):
-                with Vertical(id="first"):
-                    yield Nodes("nodes", tr("nodes"))
-                with Vertical(id="second") as self.second:
-                    yield Queue("queue", tr("what may happen"))
-                    yield Rule("rule", tr("rule"))
-                    yield Branches("branches", tr("branches"))
-        yield Why("why", tr("why"))
-        yield Hint("hint")
-        yield FixedFooter(show_command_palette=True)
+        from consensus_lab.tui.screens.panes import all_panes
+
+        yield from all_panes()
 
     def on_screen_resume(self) -> None:
         self.post_message(self.InFront())
@@ -98,6 +65,9 @@ class SteppingScreen(Screen[None]):
 
     def show(self, model: ViewModel, colours: Colours) -> None:
         """Show this model in every pane that is visible."""
+        from consensus_lab.tui.widgets.nodes import Display
+        from consensus_lab.tui.widgets.pane import Pane
+
         # A process may offer extra panes (displays), such as a program listing. If those or the number of nodes have
         # changed, the panes must be arranged anew.
         offered = tuple(f"display-{index}" for index in range(len(model.displays)))
@@ -109,6 +79,11 @@ class SteppingScreen(Screen[None]):
             self.make_room()
         for pane in self.query(Pane):
             pane.show(model, colours)
+
+    @property
+    def second(self) -> Vertical:
+        """The container of all panes beside the diagram, except that of the nodes."""
+        return self.query_one("#second", Vertical)
 
     @property
     def arrangement(self) -> Layout:
@@ -145,7 +120,8 @@ class SteppingScreen(Screen[None]):
         shares = 1 if is_wide else max(len(shown) - 2, 1)
         self.second.styles.height = f"{shares}fr"
 
-        self.query_one(Bar).on_resize()  # In a low window, the bar also has a summary of the status lines.
+        bar = cast("Bar", self.query_one("#bar"))
+        bar.on_resize()  # In a low window, the bar also has a summary of the status lines.
         self.set_class(is_narrow, "-narrow")
         self.set_class(is_wide, "-wide")
         if self.focused is not None and not self.focused.is_on_screen:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
-from consensus_lab.board.tour import TOUR, tour_file
+from consensus_lab.board.tour_story import TOUR, tour_file
 from consensus_lab.grading.lessons import STEPS, Lesson, course
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
@@ -16,7 +16,6 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.path import Destination, Stop, last_project, stops
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_named
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, NOT_BEGUN, TO_RUN, TO_WATCH, Box, PathMap, StartRow
-from consensus_lab.tui.screens.catalogue import about
 from consensus_lab.tui.steps import CONTINUE, ENTRANCE, PREFIX, SYSTEM
 from consensus_lab.tui.steps.progress import (
     Place,
@@ -25,6 +24,7 @@ from consensus_lab.tui.steps.progress import (
     learners_units,
     place_in_words,
 )
+from consensus_lab.tui.titles import about
 from consensus_lab.work.folders import for_learner
 from consensus_lab.work.progress import Count, in_words
 

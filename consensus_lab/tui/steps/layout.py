@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.board.terminal.canvas import length_of
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
 from consensus_lab.tui.steps.prose import paragraph
 
@@ -17,8 +16,6 @@ TALLEST_PICTURE = 26
 """Below a taller picture, the words would be far from what they describe."""
 LOWEST_PICTURE = 8
 """If the words leave less room than this, the page scrolls."""
-Offer = tuple[str, str]
-"""The words for a key, such as "← back", and its action."""
 
 
 class WordRoom(NamedTuple):
@@ -32,14 +29,6 @@ def heading(title: str, status: str, width: int, tone: str = "ink") -> Sheet:
     """A title at the left, and a status at the right."""
     gap = max(width - 2 * MARGIN - columns(title) - columns(status), GAP)
     return Sheet().flow([(Span(title, tone, bold=True), None), (Span(status, "grey"), None)], width, gap)
-
-
-def key_row(main: Offer, others: Iterable[Offer], width: int) -> Sheet:
-    """The key that comes next as a button, and then the other keys."""
-    words, action = main
-    parts = [(Span(f" {words} ", bold=True, filled=True), Pressed(action) if action else None)]
-    parts += [(Span(words, "grey"), Pressed(action) if action else None) for words, action in others]
-    return Sheet().flow(parts, width, gap=2)
 
 
 def words_of(slide: Slide, width: int) -> Sheet:

@@ -8,6 +8,7 @@ from functools import cache
 from consensus_lab.board.terminal import Span, Spot, draw_picture
 from consensus_lab.grading.tasks import task_of
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.steps.diagram import diagram_sheet
@@ -15,10 +16,8 @@ from consensus_lab.tui.steps.ending import Ending
 from consensus_lab.tui.steps.layout import (
     LOWEST_PICTURE,
     TALLEST_PICTURE,
-    Offer,
     WordRoom,
     heading,
-    key_row,
     most_rows,
     picture_page,
     words_of,

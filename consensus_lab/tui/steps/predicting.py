@@ -11,11 +11,12 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.steps.methods import body_for_writing, hand_in_notice
+from consensus_lab.tui.board.key_row import key_row
 from consensus_lab.tui.board.sheet import STAGE, Sheet
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps.examiner import Verdict
 from consensus_lab.tui.steps.keys import bindings_of, prediction_keys
-from consensus_lab.tui.steps.layout import heading, key_row, picture_page
+from consensus_lab.tui.steps.layout import heading, picture_page
 from consensus_lab.tui.steps.pages import step_heading
 from consensus_lab.tui.steps.prose import paragraph
 from consensus_lab.tui.steps.turn import choices_sheet

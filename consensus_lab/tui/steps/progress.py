@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from itertools import compress, dropwhile
 from pathlib import Path
-from typing import Literal, NamedTuple
+from typing import TYPE_CHECKING, Literal, NamedTuple
 
-from consensus_lab.board.terminal import Span
+from consensus_lab.board.spans import Span
 from consensus_lab.grading.lessons import Lesson, course, lesson_in
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
@@ -17,8 +17,11 @@ from consensus_lab.steps.methods import is_as_given
 from consensus_lab.steps.path import lesson_after, path_units, stops, units_with
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import LessonStep, Unit, has_steps, unit_of, units
-from consensus_lab.work.exports import Export
 from consensus_lab.work.folders import Folders, for_learner
+
+if TYPE_CHECKING:
+    from consensus_lab.work.exports import Export
+
 
 ENDING = "(ending)"
 CONTENTS = "(contents)"

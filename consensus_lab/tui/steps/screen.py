@@ -27,7 +27,7 @@ from consensus_lab.steps.units import unit_named
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.opening import free_session
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps.ending import LOADING_SECONDS, Ending
 from consensus_lab.tui.steps.keys import bindings_of, step_keys
 from consensus_lab.tui.steps.pages import broken_page, contents_page, diagram_page, ending_page, step_page

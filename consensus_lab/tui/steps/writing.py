@@ -31,14 +31,15 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.steps.searchable import can_search
+from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
-from consensus_lab.tui.screens.reports import help_dialog
+from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.editor import CodeEditor
 from consensus_lab.tui.steps.examiner import Examiner, Verdict, report_sheet, without_folder
 from consensus_lab.tui.steps.keys import bindings_of, writing_keys
-from consensus_lab.tui.steps.layout import Offer, key_row, side_by_side
+from consensus_lab.tui.steps.layout import side_by_side
 from consensus_lab.tui.steps.pages import calls_in_task, step_heading
 from consensus_lab.tui.steps.panels import (
     Handout,

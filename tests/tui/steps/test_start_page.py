@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.lectures import lecture_files
-from consensus_lab.board.tour import TOUR
+from consensus_lab.board.tour_story import TOUR
 from consensus_lab.grading.lessons import course, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import speaking

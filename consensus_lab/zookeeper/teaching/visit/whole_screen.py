@@ -10,8 +10,8 @@ from dataclasses import replace
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.path import next_project
 from consensus_lab.steps.preferences import Preferences
+from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.sheet import Sheet
-from consensus_lab.tui.steps.layout import Offer, key_row
 from consensus_lab.work.folders import Folders
 from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
