@@ -5,12 +5,15 @@ The legends of both renderers and the screen's help all come from here.
 
 from __future__ import annotations
 
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.kernel.display import NOTHING
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Tree
+
+if TYPE_CHECKING:
+    from consensus_lab.board.slide import Frame, Scene
+
 
 COLOURS: dict[str, tuple[str, str]] = {  # on a light background, and on a dark one
     "ground": ("#fdfcf9", "#14181f"),

@@ -201,7 +201,7 @@ def refuse_newer_trace(path: Path) -> None:
 
 def write(path: Path, text: str) -> None:
     """Write a file that the user asked for. Raises BadInput if that fails."""
-    from consensus_lab.sim.trace_files import write_whole
+    from consensus_lab.whole_files import write_whole
 
     is_trace = version_in(text, "trace") is not None
     # Escape control characters, because some reports are XML, which forbids them. A trace must keep them, because a

@@ -22,7 +22,7 @@ from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.opening import lesson_named
 

@@ -31,7 +31,7 @@ from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import breakpoints
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.user_files import nearest
 from consensus_lab.scenarios.usual_names import protocol_called
 from consensus_lab.sim.trace_files import command as play_command

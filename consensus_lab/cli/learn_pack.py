@@ -23,8 +23,8 @@ from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.units import units
+from consensus_lab.whole_files import write_whole
 from consensus_lab.work import progress
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of

@@ -16,19 +16,15 @@ from consensus_lab.board.tour_story import TOUR, tour_file
 from consensus_lab.cli import command_with_examples, is_terminal
 from consensus_lab.cli.arguments import COUNT, TARGET, cast_option
 from consensus_lab.installation import install_command, python_command
-from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import NoScenario
-from consensus_lab.scenarios.debugging import breakpoints
+from consensus_lab.scenarios.breakpoints import breakpoints
+from consensus_lab.scenarios.catalogue import NoScenario, free_boards
 from consensus_lab.scenarios.descriptor import first_with
-from consensus_lab.scenarios.free.boards import free_board, free_boards, is_free
-from consensus_lab.scenarios.released_stories import name_and_release, released_scenario
-from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.targets import refuse_unknown
 
 if TYPE_CHECKING:
+    from consensus_lab.scenarios.scenario import Scenario
     from consensus_lab.tui.board.lecture import Talk
 
 
@@ -102,18 +98,14 @@ def command(
         return
 
     require_screen()
-    if attach is None and not (is_tour or board or lecture):
-        tui.run(scenario, step=step, view=view)
-        return
-    from consensus_lab.tui.opening import free_session, open_session
+    if is_tour or board or lecture:
+        from consensus_lab.tui.opening import free_session, open_session
 
-    if is_tour:
-        tui.show(open_session(), view=TOUR)
-    elif board:
-        tui.show(free_session(board), view=view, talk=None)  # `talk` is the lecture to play, if any
-    elif lecture:
-        tui.show(open_session(), view=view, talk=lecture)
-    elif attach is not None:
+        session = free_session(board) if board else open_session()
+        tui.show(session, view=TOUR if is_tour else view, talk=lecture)
+    elif attach is None:
+        tui.run(scenario, step=step, view=view)
+    else:
         attach_to_servers(attach, view)
 
 
@@ -160,6 +152,10 @@ def chosen_board(target: str | None, nodes: int | None, parameters: str, step: i
     does not open as a free board. It shows the run that `consensus-lab run` prints.
     """
     if target is not None:
+        from consensus_lab.kernel.trace import read_parameters
+        from consensus_lab.scenarios.free.boards import free_board, is_free
+        from consensus_lab.scenarios.released_stories import name_and_release, released_scenario
+
         if is_free(target) and step is None:
             return free_board(target, nodes, read_parameters(parameters))
         if target in free_boards():
@@ -177,6 +173,8 @@ def chosen_board(target: str | None, nodes: int | None, parameters: str, step: i
 
 def _refuse_unknown_name(target: str) -> None:
     """Raise BadInput unless the target can be played. The user may have left out the "lecture/" of a lecture's name."""
+    from consensus_lab.scenarios.targets import refuse_unknown
+
     try:
         refuse_unknown(target)
     except NoScenario:

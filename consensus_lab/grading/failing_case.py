@@ -42,7 +42,7 @@ from consensus_lab.scenarios.time_limit import rule_limit, time_limit
 from consensus_lab.scenarios.user_modules import files_of, load_module
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.trial import Picked

@@ -26,7 +26,7 @@ from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.python_errors import explained, followed, may_stand_for
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import nearest, read_text
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 
 
 class JudgedFile:

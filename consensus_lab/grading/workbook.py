@@ -37,7 +37,7 @@ from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import remembered
 from consensus_lab.scenarios.user_files import DECLARED_ENCODING, python_text, read_text
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:
     from consensus_lab.grading.reports import Report

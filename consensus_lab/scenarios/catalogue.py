@@ -26,7 +26,7 @@ from consensus_lab.kernel.client import Call
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import Vocabulary, has_fields, vocabulary
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.descriptor import FILE, built_in, descriptor, descriptors, is_ours
+from consensus_lab.scenarios.descriptor import FILE, FreeBoard, built_in, descriptor, descriptors, is_ours
 from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, read_given, with_stand_ins
 from consensus_lab.scenarios.user_files import BadCast, last_of, suggest, whole_number
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module, load_recipe, split_reference
@@ -562,3 +562,13 @@ def roles(name: str) -> Iterator[tuple[str, type]]:
         for alternative in typing.get_args(hint):
             if typing.get_origin(alternative) is type:
                 yield parameter, typing.get_args(alternative)[0]
+
+
+def free_boards() -> dict[str, FreeBoard]:
+    """All free boards in the order of the course, by their names PROTOCOL or PROTOCOL:KEY."""
+    boards = {}
+    for subject in descriptors():
+        boards[subject.name] = FreeBoard(subject.title or subject.name, subject.cast)
+        for key, board in subject.boards.items():
+            boards[f"{subject.name}:{key}"] = board
+    return boards

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, TextIO, TypeVar
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios import time_limit
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim import World
 from consensus_lab.sim.printing import Printed, node_of
 
@@ -35,21 +36,6 @@ class RuleCall(NamedTuple):
     node: str  # empty if the code is no rule of a node, such as an invariant
     step: int  # 0 if nobody counts steps
     rule: str
-
-
-@contextmanager
-def breakpoints(reached: Callable[[FrameType], object] = lambda frame: None) -> Iterator[None]:
-    """In this block `breakpoint()` calls `reached` with the frame in which it stands. By default it does nothing."""
-
-    def hook(*_: object, **__: object) -> object:
-        return reached(sys._getframe(1))
-
-    previous_hook = sys.breakpointhook
-    sys.breakpointhook = hook
-    try:
-        yield
-    finally:
-        sys.breakpointhook = previous_hook
 
 
 @contextmanager

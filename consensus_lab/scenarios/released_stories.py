@@ -12,38 +12,27 @@ from collections.abc import Callable
 from dataclasses import replace
 from types import ModuleType
 
-from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.language.sentences import tr
 from consensus_lab.old_versions.earlier_stills import in_todays_words
 from consensus_lab.scenarios.catalogue import NoScenario, make_cast, scenario_files
-from consensus_lab.scenarios.descriptor import is_ours
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
 from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES
+from consensus_lab.scenarios.releases import (
+    STORY_NAME,
+    archive_of,
+    current_release,
+    defaults_in,
+    is_archived,
+    is_current,
+    read_release,
+)
 from consensus_lab.scenarios.releases import archive_file as archive_file
-from consensus_lab.scenarios.releases import archive_of, current_release, defaults_in, read_release
 from consensus_lab.scenarios.scenario import Scenario, from_text, load_scenario, scenarios_in
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.targets import Parameters, scenario_of
 from consensus_lab.scenarios.user_files import suggest
 
-STORY_NAME = re.compile(r"[\w-]+/[\w-]+")
-"""The form of a story's name. The path of a file has a dot, too."""
 WITH_RELEASE = re.compile(rf"({STORY_NAME.pattern})@([\w.]+)")
-
-
-def is_current(release: str) -> bool:
-    """Whether this release has today's stories, so that it needs no archive."""
-    return release == current_release()
-
-
-def is_archived(name: str, release: str) -> bool:
-    """Whether we must load this story or free board from the archive of an earlier release, and not from today's files.
-
-    The stories of other installed packages do not change with our releases, so we always load those as they are today.
-    """
-    protocol_name = re.split("[/:]", name)[0]
-    is_of_another_package = not is_ours(protocol_name) and protocol_name in offered(PROTOCOLS)
-    return not is_current(release) and not is_of_another_package
 
 
 def released_scenario(name: str, release: str) -> Scenario:

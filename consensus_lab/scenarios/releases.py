@@ -15,12 +15,14 @@ from functools import cache
 from typing import TypedDict, cast
 
 import consensus_lab
+from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import add_translations, tr
 from consensus_lab.old_versions.archives import ARCHIVES as ARCHIVES
 from consensus_lab.old_versions.archives import archive_file as archive_file
 from consensus_lab.old_versions.archives import stories_in
 from consensus_lab.old_versions.earlier_casts import EARLIER_DEFAULTS
+from consensus_lab.scenarios.descriptor import is_ours
 
 
 class ArchivedStory(TypedDict):
@@ -98,3 +100,22 @@ def _read(release: str) -> Archive:
     for code, translations in archive["translations"].items():
         add_translations(code, translations)
     return archive
+
+
+STORY_NAME = re.compile(r"[\w-]+/[\w-]+")
+"""The form of a story's name. The path of a file has a dot, too."""
+
+
+def is_current(release: str) -> bool:
+    """Whether this release has today's stories, so that it needs no archive."""
+    return release == current_release()
+
+
+def is_archived(name: str, release: str) -> bool:
+    """Whether we must load this story or free board from the archive of an earlier release, and not from today's files.
+
+    The stories of other installed packages do not change with our releases, so we always load those as they are today.
+    """
+    protocol_name = re.split("[/:]", name)[0]
+    is_of_another_package = not is_ours(protocol_name) and protocol_name in offered(PROTOCOLS)
+    return not is_current(release) and not is_of_another_package

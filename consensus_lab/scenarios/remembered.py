@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 
 DEEPEST = 20
 """A file whose lists and objects are nested more deeply than this counts as damaged."""

@@ -32,7 +32,8 @@ from consensus_lab.scenarios.catalogue import (
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.narration import Fold, Poll
 from consensus_lab.scenarios.releases import current_release, defaults_in, read_release
-from consensus_lab.scenarios.script import ScriptError, read_script
+from consensus_lab.scenarios.script import read_script
+from consensus_lab.scenarios.script_errors import ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import read_text

@@ -27,25 +27,22 @@ from pathlib import Path
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput, cited
-from consensus_lab.language.typed_text import key_of, plain, prose
+from consensus_lab.language.typed_text import plain, prose
 from consensus_lab.scenarios import narration
 from consensus_lab.scenarios.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
 from consensus_lab.scenarios.releases import defaults_in, read_release
-from consensus_lab.scenarios.script_runner import Stage, Unmet
+from consensus_lab.scenarios.script_errors import ScriptError as ScriptError
+from consensus_lab.scenarios.script_errors import Unmet
+from consensus_lab.scenarios.script_header import ScriptHeader, header_of
+from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.user_files import BadCast, nearest, whole_number
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.conditions import CALM, BadConditions, Conditions, read_conditions
 from consensus_lab.sim.reading import USAGE, BadChoice
 
-HEADER = (
-    "title", "protocol", "cast", "seed", "conditions", "invariants", "summary", "board", "variant", "goals", "release",
-)  # fmt: skip
-"""The keys that the header may have."""
-PROSE = ("title", "summary", "variant")
-"""The keys whose values are for people to read, and so keep their punctuation."""
 POLL_SIGNS = str.maketrans("｜＊", "|*")
 """In a line ``ask``, "|" separates the answers and "*" marks the right one. Chinese keyboards type both wider."""
 UNITS = {"ms": 0.001, "s": 1, "sec": 1, "second": 1, "seconds": 1, "min": 60, "minute": 60, "minutes": 60}
@@ -79,14 +76,6 @@ OTHER_WORDS = {
     "disconnect": "reset",
 }
 """Reports tell a step in everyday words, such as "s1 restarts". This has the first word of the line for each."""
-
-
-class ScriptError(BadInput, Unmet):
-    """A line that cannot be read, or a step that cannot happen, with the file and the line."""
-
-    def __init__(self, where: str, number: int, sentence: str) -> None:
-        super().__init__(f"{where}, line {number}: {sentence}")
-        self.line = number
 
 
 @dataclass(frozen=True)
@@ -176,29 +165,6 @@ def read_script(text: str, where: str, release: str = "") -> TextScript:
     return script
 
 
-def title_and_summary(text: str, where: str) -> tuple[str, str]:
-    """Read only the header of a text scenario, which imports no protocol. Raises ScriptError."""
-    header_lines, _ = header_of(text)
-    header = _Header(header_lines, where)
-    return header.get("title"), header.get("summary")
-
-
-def header_of(text: str) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
-    """Split a file into the lines ``key: value`` at its beginning and all later lines, each with its number.
-
-    Lines that are only a comment are left out.
-    """
-    lines = [(number, line) for number, line in enumerate(text.splitlines(), 1) if not line.lstrip().startswith("#")]
-    header: list[tuple[int, str]] = []
-    for index, (number, line) in enumerate(lines):
-        if not line.strip():
-            continue
-        if key_of(line) is None:
-            return header, lines[index:]
-        header.append((number, line))
-    return header, []
-
-
 def read_beats(text: str) -> tuple[Beat, ...]:
     """Read a script without a header. Returns a `Beat` (a line with its number) for each line that is not empty."""
     return _beats(enumerate(text.splitlines(), 1))
@@ -273,32 +239,8 @@ def _how_written(verb: str) -> str:
 # -- the header --------------------------------------------------------------------------------------------------------
 
 
-class _Header:
-    """The lines ``key: value`` of a script. It remembers their numbers, so that an error can name the right line."""
-
-    def __init__(self, numbered_lines: list[tuple[int, str]], where: str) -> None:
-        """Raises ScriptError for a key that is unknown, repeated or missing."""
-        self.where = where
-        self.values: dict[str, str] = {}
-        self.line_numbers: dict[str, int] = {}
-        if not numbered_lines:
-            raise ScriptError(where, 1, "there is no text here; a story begins with 'title: ...'")
-        for number, line in numbered_lines:
-            key, value = key_of(line) or ("", "")
-            if key not in HEADER:
-                keys = ", ".join(f"{allowed}:" for allowed in HEADER)
-                raise ScriptError(where, number, f"expected one of {keys} and then the steps; got {cited(line)}")
-            if key in self.values:
-                raise ScriptError(where, number, f"the header says '{key}:' a second time")
-            self.values[key] = prose(value) if key in PROSE else plain(value)
-            self.line_numbers[key] = number
-        last_number, _ = numbered_lines[-1]
-        for required in ("title", "protocol"):
-            if required not in self.values:
-                raise ScriptError(where, last_number, f"the header does not say '{required}: ...'")
-
-    def get(self, key: str, default: str = "") -> str:
-        return self.values.get(key, default)
+class _Header(ScriptHeader):
+    """A header whose values are being interpreted."""
 
     @contextmanager
     def blaming(self, key: str) -> Iterator[None]:

@@ -12,6 +12,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
+from consensus_lab.scenarios.script_errors import Unmet as Unmet
 from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
@@ -21,16 +22,6 @@ from consensus_lab.sim.reading import BadChoice, read_choice
 
 MOST_STEPS = 5_000
 """The most steps of a `run` without a count. Some protocols have timers that never end."""
-
-
-class Unmet(AssertionError):
-    """A claim of the script is false. The text contains the claim, and what is true instead."""
-
-    def __init__(self, text: str, claim: str = "", found: str = "") -> None:
-        super().__init__(text)
-        # For a claim about a world, these are the two parts of the text: what was claimed, and what is true instead.
-        self.claim = claim
-        self.found = found
 
 
 class CannotStart(BadInput):

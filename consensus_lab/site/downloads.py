@@ -30,11 +30,11 @@ ENGINES = {
     Role.SIMULATOR: """
         __init__ exit_codes installation language kernel presentation sim scenarios narrator check board problems
         old_versions protocols site.__init__ site.browser site.sources steps.__init__ steps.rerun
-        steps.pacing
+        steps.pacing whole_files
     """,
     Role.GRADER: """
         steps.files steps.harm steps.methods steps.own_rules steps.replay steps.searchable
-        turns.__init__ turns.files turns.roles
+        turns.__init__ turns.file_format turns.files turns.roles
         steps.path steps.units
         work.__init__ work.archives work.exports work.merging work.packs work.progress work.reader
         work.answers work.moving_answers work.written
@@ -46,7 +46,7 @@ ENGINES = {
     """,
     Role.LEFT_OUT: """
         board.terminal board.printed board.lectures board.costs board.rules_card board.stills board.svg.still
-        board.tour old_versions.lecture_anchors old_versions.pictures
+        board.spans board.tour board.tour_story old_versions.lecture_anchors old_versions.pictures
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter

@@ -25,8 +25,8 @@ from consensus_lab.presentation.journey import Journey
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.scenarios.free.boards import free_boards, size_of
-from consensus_lab.scenarios.released_stories import is_archived, name_and_release
-from consensus_lab.scenarios.releases import archive_of
+from consensus_lab.scenarios.released_stories import name_and_release
+from consensus_lab.scenarios.releases import archive_of, is_archived
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.cache.store import Made

@@ -9,7 +9,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import suggest
-from consensus_lab.turns.files import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
+from consensus_lab.turns.file_format import NAME, RELEASE_OF_FORMAT_1, located_story, read_keys
 
 SIDES = ("client", "library", "server", "store")
 

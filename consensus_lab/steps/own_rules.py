@@ -27,8 +27,8 @@ from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.user_modules import is_recipe
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.exercise_code import ExerciseCode
+from consensus_lab.whole_files import write_whole
 
 FILE = "my_rules.py"
 FILE_HEADER = '''\

@@ -39,13 +39,14 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
     """
     if name is None and step is None and view == "board":
         view = "start"
-    if view == "start" and _has_built_in_story():
-        show(None, view=view)
-        return
-    from consensus_lab.tui.opening import open_session
+    with _collector_paused() as resume:
+        session = None
+        if view != "start" or not _has_built_in_story():
+            from consensus_lab.tui.opening import open_session
 
-    # Open the session before Textual takes over the terminal, so that bad input is reported as plain text.
-    show(open_session(name, step=step), view=view)
+            # Open the session before Textual takes over the terminal, so that bad input is reported as plain text.
+            session = open_session(name, step=step)
+        _show(session, view, talk=None, when_shown=resume)
 
 
 def _has_built_in_story() -> bool:
@@ -56,20 +57,24 @@ def _has_built_in_story() -> bool:
     return any(is_ours(name.partition("/")[0]) for name in scenario_files())
 
 
-def show(session: Session | None, *, view: str = "board", talk: Talk | None = None) -> None:
+def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> None:
     """Open the screen on a session, which is a run with its branches. Return when the user leaves.
 
-    The start page needs no session. `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
+    `talk` is a lecture to present, if any. Raises SystemExit if the screen fails.
     """
     with _collector_paused() as resume:
-        from consensus_lab.steps.preferences import Preferences
-        from consensus_lab.tui.app import SteppingApp
+        _show(session, view, talk, when_shown=resume)
 
-        preferences = Preferences.of_user()
-        app = SteppingApp(
-            session, view=view, preferences=preferences, when_read=gc.freeze, talk=talk, when_shown=resume
-        )
-        _run(app)
+
+def _show(session: Session | None, view: str, talk: Talk | None, when_shown: Callable[[], None]) -> None:
+    from consensus_lab.steps.preferences import Preferences
+    from consensus_lab.tui.app import SteppingApp
+
+    preferences = Preferences.of_user()
+    app = SteppingApp(
+        session, view=view, preferences=preferences, when_read=gc.freeze, talk=talk, when_shown=when_shown
+    )
+    _run(app)
 
 
 def learn(work: list[Workbook] | Unit | None = None) -> None:

@@ -183,6 +183,7 @@ class SteppingApp(KeysInOrder):
     async def on_event(self, event: events.Event) -> None:
         """A key or a click ends any motion before it acts, so that nobody has to wait."""
         if isinstance(event, events.Key | events.MouseDown) and not event.is_forwarded:
+            self._report_shown()  # A key that is typed ahead may close the first screen before it is drawn.
             self.preloader.give_way()
             for screen in self.screen_stack:
                 if isinstance(screen, SheetScreen):
@@ -264,10 +265,16 @@ class SteppingApp(KeysInOrder):
                 self.push_screen(failure)
         self.call_after_refresh(self._after_first_frame)
 
-    def _after_first_frame(self) -> None:
+    def _report_shown(self) -> None:
         if self.when_shown is not None:
             self.when_shown()
-        if not self._has_only_start_page:
+            self.when_shown = None
+
+    def _after_first_frame(self) -> None:
+        self._report_shown()
+        if self._has_only_start_page:
+            self.show()
+        else:
             self._show_and_keep_loading()
         self.preloader.start()
 

@@ -36,6 +36,12 @@ def _imports(*modules: str) -> list[Job]:
     return [partial(import_module, f"consensus_lab.{module}") for module in modules]
 
 
+def _read_story(name: str) -> None:
+    from consensus_lab.scenarios.scenario import load_scenario
+
+    load_scenario(name)
+
+
 def _read_tour() -> None:
     from consensus_lab.board.tour import tour_scenario
 
@@ -65,8 +71,10 @@ class Preloader:
         self._jobs += _imports("tui.screens.palette", "tui.screens.settings", "tui.comparison", "tui.board.lecture")
         self._continue_in(PAUSE_BETWEEN_JOBS)
 
-    def put_first(self, job: Job) -> None:
-        self._jobs.appendleft(job)
+    def load_story(self, name: str) -> None:
+        """Load this story before all else, except for the simulator that it needs."""
+        jobs: list[Job] = [*_imports("sim", "scenarios.scenario"), partial(_read_story, name)]
+        self._jobs.extendleft(reversed(jobs))
         self.give_way()
 
     def give_way(self) -> None:

@@ -27,6 +27,11 @@ A session may be named FILE.py:RECIPE. On Windows, writing to that name would cr
 """
 
 
+def unsaved(session: Session) -> list[Branch]:
+    """The name under which `Session.unsaved_branches` was released."""
+    return session.unsaved_branches
+
+
 def save(session: Session, branch: Branch | None = None) -> Path:
     """Write a branch, by default the current one, as a trace into the current folder, under a name that is free.
 
@@ -85,10 +90,6 @@ def why_not_saved(error: OSError | BadInput) -> str:
     # The `strerror` of an OSError is its text without the error's number and the file's name.
     reason = error.strerror if isinstance(error, OSError) else None
     return tr("Cannot save this branch here: {error}.", error=reason or error)
-
-
-def unsaved(session: Session) -> list[Branch]:
-    return session.unsaved_branches
 
 
 def save_as_test(session: Session) -> Path:

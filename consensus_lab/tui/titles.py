@@ -8,11 +8,9 @@ from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.tour_story import TOUR, tour_title_and_summary
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.catalogue import scenario_path
+from consensus_lab.scenarios.catalogue import free_boards, scenario_path
 from consensus_lab.scenarios.descriptor import is_ours
-from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.scenarios.script import title_and_summary
+from consensus_lab.scenarios.script_header import title_and_summary
 from consensus_lab.scenarios.user_files import read_text
 
 
@@ -42,6 +40,8 @@ def _about_story(name: str) -> tuple[str, str]:
         if file.suffix == ".txt" and is_ours(name.partition("/")[0]):
             # Our own stories are known to load. Doing so would import their protocol, and for some the checker.
             return title_and_summary(read_text(file), str(file))
+        from consensus_lab.scenarios.scenario import load_scenario
+
         story = load_scenario(name)
     except BadInput as error:
         return name, str(error)

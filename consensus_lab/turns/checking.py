@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.turns.adversary import is_timely
 from consensus_lab.turns.files import Turn, run_header
 from consensus_lab.turns.moments import Moment, moment_of
 from consensus_lab.turns.outcomes import SEARCH_COMMAND, Outcome, outcome_of
 from consensus_lab.turns.search import Search, is_stall
+from consensus_lab.whole_files import write_whole
 
 
 def store_missing_runs(turn: Turn) -> list[Path]:

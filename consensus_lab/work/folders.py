@@ -28,9 +28,9 @@ from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_co
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
+from consensus_lab.whole_files import write_whole
 from consensus_lab.work.taking import take_answers, take_progress
 from consensus_lab.work.written import answered, answers_only_in, is_blank, steps_or_none
 

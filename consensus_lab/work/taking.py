@@ -14,7 +14,7 @@ from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 from consensus_lab.work.merging import Copy, merged
 from consensus_lab.work.moving_answers import is_tested_alike
 from consensus_lab.work.packs import ANSWERS

@@ -32,7 +32,8 @@ from consensus_lab.scenarios.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.descriptor import built_in, descriptor
 from consensus_lab.scenarios.narration import read_goals, read_poll
 from consensus_lab.scenarios.progress import goal_text
-from consensus_lab.scenarios.script import PROSE, header_of, read_beats
+from consensus_lab.scenarios.script import read_beats
+from consensus_lab.scenarios.script_header import PROSE, header_of
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget

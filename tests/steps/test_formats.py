@@ -14,7 +14,8 @@ from consensus_lab.site.laboratory import _archived_stories_for
 from consensus_lab.steps.files import Step, Steps, steps_of
 from consensus_lab.steps.replay import replay
 from consensus_lab.turns.checking import store_missing_runs
-from consensus_lab.turns.files import FORMAT, Move, Turn, load_turn
+from consensus_lab.turns.file_format import FORMAT
+from consensus_lab.turns.files import Move, Turn, load_turn
 from consensus_lab.turns.slides import TurnSlide
 from tests.steps.own_lesson import TURN, edit, invoke
 

@@ -13,7 +13,8 @@ from consensus_lab.steps import checking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import replay
 from consensus_lab.turns.checking import problems_of as problems_of_turn
-from consensus_lab.turns.files import FORMAT, load_turn, turns_of
+from consensus_lab.turns.file_format import FORMAT
+from consensus_lab.turns.files import load_turn, turns_of
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
 OF_ZOOKEEPER = [name for name, (lesson, _) in STEPS.items() if "07" <= lesson.name[:2] <= "16"]

@@ -4,8 +4,10 @@ Some of these tests look at the modules of a new process, so this module imports
 """
 
 import asyncio
+import gc
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 from unittest.mock import patch
 
@@ -16,18 +18,28 @@ from tests.alone import REPO
 
 NEVER_IN_FIRST_FRAME = (
     "check",
+    "board.stills",  # the sequence diagram
     "protocols.raft",  # the tour's protocol
     "protocols.multi_paxos",
     "tui.board.lecture",
     "tui.board.tour",
     "tui.comparison",
+    "tui.screens.catalogue",
     "tui.screens.palette",
+    "tui.screens.panes",
     "tui.steps.screen",
 )
+NOT_FOR_START_PAGE = ("sim", "narrator", "protocols", "board.deck", "board.terminal", "tui.session", "tui.board.screen")
 
 
 def loaded() -> set[str]:
     return {name.removeprefix("consensus_lab.") for name in sys.modules if name.startswith("consensus_lab.")}
+
+
+def watching_scripts():
+    from consensus_lab.scenarios import scenario
+
+    return patch.object(scenario, "read_script", wraps=scenario.read_script)
 
 
 def check_start(story: str, last_story: str, protocol: str, settings: str) -> None:
@@ -36,7 +48,6 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
     `last_story` is the one that the settings remember. `protocol` is the package that the first key will need.
     """
     from consensus_lab.cli import main
-    from consensus_lab.scenarios import scenario
     from consensus_lab.steps.preferences import Preferences
 
     preferences = Preferences(Path(settings))
@@ -46,11 +57,13 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
         async with app.run_test(size=(120, 40)) as pilot:
             await pilot.pause()
             assert "q leave" in app.screen.canvas.sheet.plain()
-            assert not loaded().intersection(NEVER_IN_FIRST_FRAME), loaded().intersection(NEVER_IN_FIRST_FRAME)
-            read_stories = {call.args[1] for call in read_script.call_args_list}
-            assert len(read_stories) <= 1, read_stories  # The app always has one story open, even below the start page.
+            needless = loaded().intersection(NEVER_IN_FIRST_FRAME + (() if story else NOT_FOR_START_PAGE))
+            assert not needless, needless
+            assert gc.isenabled()
+            if story:
+                read_stories = {call.args[1] for call in read_script.call_args_list}
+                assert len(read_stories) <= 1, read_stories
             assert not app.stepping.query("Pane")
-            assert story or not app.board.canvas.sheet.lines, "the start page hides the board"
 
             while app.preloader.has_jobs:
                 await app.preloader.run_next_job()
@@ -60,7 +73,7 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
             assert f"protocols.{protocol}" in before_key
 
     with (
-        patch.object(scenario, "read_script", wraps=scenario.read_script) as read_script,
+        watching_scripts() if story else nullcontext() as read_script,  # Without the simulator, no story can be read.
         patch.object(Preferences, "of_user", lambda: preferences),
         patch.object(App, "run", lambda app: asyncio.run(look(app))),
         patch("consensus_lab.cli.play.require_screen"),

@@ -150,8 +150,8 @@ def test_a_live_screen_shortens_the_frames_before_textual_is_imported() -> None:
     program = (
         "import consensus_lab.zookeeper.commands, consensus_lab.zookeeper.teaching.recordings.live_screen\n"
         "from contextlib import suppress\n"
-        "with suppress(AttributeError):  # There is no session.\n"
-        "    consensus_lab.tui.follow(None, None, [], view='board', real=None)\n"
+        "with suppress(AttributeError):  # This is no real session.\n"
+        "    consensus_lab.tui.follow(object(), None, [], view='board', real=None)\n"
         "from textual.screen import UPDATE_PERIOD\n"
         "print(round(1 / UPDATE_PERIOD))"
     )

@@ -21,8 +21,8 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.journey import Journey
 from consensus_lab.scenarios.descriptor import first_with
 from consensus_lab.scenarios.narration import Poll
-from consensus_lab.scenarios.released_stories import STORY_NAME, is_archived, named_scenario, released_board
-from consensus_lab.scenarios.releases import archive_of
+from consensus_lab.scenarios.released_stories import named_scenario, released_board
+from consensus_lab.scenarios.releases import STORY_NAME, archive_of, is_archived
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.time_limit import rule_limit
 

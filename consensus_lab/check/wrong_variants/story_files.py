@@ -30,7 +30,7 @@ from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.typed_text import key_of, plain
 from consensus_lab.scenarios.catalogue import make_cast, scenario_path
 from consensus_lab.scenarios.descriptor import descriptor
-from consensus_lab.scenarios.script import header_of
+from consensus_lab.scenarios.script_header import header_of
 
 UP_TO = "up to: "
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from consensus_lab.language.sentences import language
 from consensus_lab.presentation.comparison import Comparison, comparison_from_json
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 
 SUFFIX = ".picture"
 

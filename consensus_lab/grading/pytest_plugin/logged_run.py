@@ -37,7 +37,7 @@ from consensus_lab.grading.runner.imports import import_ahead, import_from_sourc
 from consensus_lab.grading.runner.process_limits import SPAN_TO_EXPLAIN, Watchdog, limit_memory
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import breakpoints
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.time_limit import in_browser, processor_time
 from consensus_lab.scenarios.user_modules import line_of
 from consensus_lab.sim.coverage import Coverage, watcher

@@ -17,7 +17,7 @@ from consensus_lab.scenarios.catalogue import all_protocols, protocol, protocols
 from consensus_lab.scenarios.costs import afresh, settled
 from consensus_lab.scenarios.descriptor import Protocol, descriptor_of, load_from_each
 from consensus_lab.scenarios.replay import beginning, is_trace
-from consensus_lab.scenarios.script import header_of
+from consensus_lab.scenarios.script_header import header_of
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import World

@@ -25,7 +25,8 @@ from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
-from consensus_lab.scenarios.script import ScriptError, header_of
+from consensus_lab.scenarios.script import ScriptError
+from consensus_lab.scenarios.script_header import header_of
 from consensus_lab.scenarios.script_runner import Unmet, next_time
 from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim import Choice, Crash, Drop, HealAll, Partition, Recover, Submit, World, WorldStep

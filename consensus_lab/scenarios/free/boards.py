@@ -16,7 +16,8 @@ from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.catalogue import RECIPE, make_cast, recast, settings_of
-from consensus_lab.scenarios.descriptor import FreeBoard, descriptor, descriptor_of, descriptors
+from consensus_lab.scenarios.catalogue import free_boards as free_boards
+from consensus_lab.scenarios.descriptor import descriptor, descriptor_of
 from consensus_lab.scenarios.free.offered import MOST, experiments_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import Parameters, protocol_and_role, with_defaults
@@ -34,16 +35,6 @@ OF_ONE_RUN = ("requests", "alone", "given")
 
 A protocol's descriptor can list more under `of_one_run`.
 """
-
-
-def free_boards() -> dict[str, FreeBoard]:
-    """All free boards in the order of the course, by their names PROTOCOL or PROTOCOL:KEY."""
-    boards = {}
-    for subject in descriptors():
-        boards[subject.name] = FreeBoard(subject.title or subject.name, subject.cast)
-        for key, board in subject.boards.items():
-            boards[f"{subject.name}:{key}"] = board
-    return boards
 
 
 class Size(NamedTuple):

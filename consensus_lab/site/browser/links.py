@@ -13,8 +13,7 @@ from typing import Any, NamedTuple
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.old_versions.archives import simulator_file
-from consensus_lab.scenarios.released_stories import is_archived, is_current
-from consensus_lab.scenarios.releases import archive_file, current_release, release_number
+from consensus_lab.scenarios.releases import archive_file, current_release, is_archived, is_current, release_number
 
 VERSION = 4
 """The format of the links that are made today. It is the first format in which a link names its release."""

@@ -18,7 +18,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, language, tr
 from consensus_lab.old_versions.archived_simulators import ArchivedSimulator, archived_simulator
 from consensus_lab.scenarios.descriptor import built_in, course_then_others
-from consensus_lab.scenarios.released_stories import is_current
+from consensus_lab.scenarios.releases import is_current
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.site.browser.edited_rules import BadRule, failure_text, line_in_rule

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from functools import partial
 from typing import TYPE_CHECKING
 
 from rich.text import Text
@@ -14,9 +13,8 @@ from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
+from consensus_lab.scenarios.catalogue import free_boards
 from consensus_lab.scenarios.chapters import chapters, key_stories
-from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.key_row import Offer, Pressed, key_row
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
@@ -166,7 +164,7 @@ class StartPage(SheetScreen):
         is_story = any(self.chosen in names for names in self._story_chapters.values())
         if is_story and self.chosen != self._preloaded:
             self._preloaded = self.chosen
-            self.app.preloader.put_first(partial(load_scenario, self.chosen))
+            self.app.preloader.load_story(self.chosen)
         super().draw()
 
     def largest_stage(self) -> tuple[int, int] | None:

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sim.trace_files import write_whole
 from consensus_lab.steps.methods import is_unwritten, method_in, tidy
+from consensus_lab.whole_files import write_whole
 
 
 class Versions:

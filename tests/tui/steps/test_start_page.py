@@ -6,6 +6,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from textual import events
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.tour_story import TOUR
@@ -17,6 +18,7 @@ from consensus_lab.scenarios.chapters import chapters
 from consensus_lab.scenarios.free.boards import free_boards
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import unit_named
+from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, LETTERS, NOT_BEGUN, mark_meanings
 from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.opening import open_session
@@ -185,3 +187,28 @@ async def test_the_mouse_reaches_the_tabs_a_side_trip_and_the_button() -> None:
         for words in ("The path", "Paxos", "Side trip: Multi-Paxos", "Enter: list the steps"):
             await click(words)
         assert app.screen.walk.unit.name == "04_multi_paxos"
+
+
+@pytest.mark.parametrize(
+    ("keys", "screens"),
+    [
+        ("escape T", ["StartPage"]),
+        ("right enter right", ["BoardScreen"]),
+        ("right f o escape", ["BoardScreen"]),
+        ("right enter e", []),
+        ("enter escape", ["BoardScreen", "StartPage"]),
+        ("ctrl+p escape", ["StartPage"]),
+        ("ctrl+p d u e l enter", ["BoardScreen"]),
+    ],
+)
+@on_screen
+async def test_keys_that_are_typed_ahead_work_on_a_start_page_without_a_run(keys, screens):
+    app = SteppingApp(None, view="start")
+    async with app.run_test(size=(80, 24)) as pilot:
+        for key in keys.split():
+            app.post_message(events.Key(key, key if len(key) == 1 else None))
+        await pilot.pause()
+        await pilot.pause()
+        assert [type(screen).__name__ for screen in app.screen_stack[1:]] == screens
+        if keys.endswith("right"):
+            assert app.rounds.at == 1

@@ -9,7 +9,7 @@ from typing import Any
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.language.sentences import tr
-from consensus_lab.sim.trace_files import write_whole
+from consensus_lab.whole_files import write_whole
 from consensus_lab.zookeeper.teaching.own_server.parts import GIVEN_LOCK_RULE, LOCK_PARTS, LOCK_RULES
 from consensus_lab.zookeeper.teaching.own_server.site_picture import box_of
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
