@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import click
 from click.shell_completion import CompletionItem
 
-from consensus_lab.kernel.trace import VERSION
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr
@@ -190,6 +189,8 @@ def refuse_unwritable(path: Path) -> None:
 
 def refuse_newer_trace(path: Path) -> None:
     """Raise BadInput if this file is a trace from a newer release. It must not be overwritten in an older format."""
+    from consensus_lab.kernel.trace import VERSION  # Every command imports this module, and few write a trace.
+
     if not os.path.isfile(path) or not os.access(path, os.R_OK):
         return
     with path.open("rb") as file:

@@ -835,6 +835,8 @@ class SteppingApp(KeysInOrder):
         if self._has_only_start_page:
             self._open_board()
             self._has_only_start_page = False
+            # Until now the step view had to stay empty, because it is in front between the start page and the board.
+            self.preloader.add(self.stepping.build)
             self._show_and_keep_loading()
 
     async def action_change_view(self) -> None:

@@ -66,10 +66,16 @@ class Preloader:
             self._jobs += [*_imports("tui.board.tour"), _read_tour, lambda: self._app.tour_stops]
         if self._app.view in ("start", TOUR):
             self._jobs += _imports("tui.steps.walk", "tui.steps.screen")
-        self._jobs += [*_imports("tui.screens.panes"), self._app.stepping.build]
+        self._jobs += _imports("tui.screens.panes")
+        if self._app.board is not None:
+            self._jobs.append(self._app.stepping.build)
         self._jobs += _imports("board.terminal.growing", "tui.board.start", "tui.screens.catalogue")
         self._jobs += _imports("tui.screens.palette", "tui.screens.settings", "tui.comparison", "tui.board.lecture")
         self._continue_in(PAUSE_BETWEEN_JOBS)
+
+    def add(self, job: Job) -> None:
+        self._jobs.append(job)
+        self.give_way()
 
     def load_story(self, name: str) -> None:
         """Load this story before all else, except for the simulator that it needs."""

@@ -67,6 +67,7 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
 
             while app.preloader.has_jobs:
                 await app.preloader.run_next_job()
+            assert bool(app.stepping.query("Pane")) == bool(story), "only a board keeps the step view out of sight"
             before_key = loaded()
             await pilot.press("e" if story else "enter")
             assert not {name for name in loaded() - before_key if name.startswith("tui.")}
