@@ -107,7 +107,8 @@ def test_the_current_round_is_bright_and_later_ones_are_hidden():
     lines = text_of(diagram_of("three-phase-commit/commits", at=3)).splitlines()
     assert [re.sub(r"\W+", " ", line).split() for line in lines if "━" in line] == [["3", "Yes", "Yes"]]
     assert any("─ CanCommit ─" in line for line in lines)
-    assert not any("PreCommit" in line or "PreAck" in line for line in lines if "│" in line)
+    assert any("PreCommit (in flight)" in line for line in lines)
+    assert not any("PreAck" in line for line in lines)
 
 
 def test_a_lost_label_keeps_off_the_lane_of_the_node_that_got_its_copy():
@@ -128,6 +129,7 @@ def test_a_plan_chooses_only_the_order_of_the_lanes_and_their_titles():
     text = text_of(diagram_of("paxos/duel", at=3))
     assert text.splitlines()[1].split() == ["p1", "a1", "a2", "a3", "p2", "l1", "l2"]
     assert "wants red" in text.splitlines()[2]
+    assert "distinguished" in text_of(diagram_of("paxos/distinguished-proposer", at=1)).splitlines()[2]
     assert "Prepare 1.p1" in text_of(diagram_of("paxos/one-proposer", at=2)), "its figure calls the ballot n"
     assert "Yes" in text_of(diagram_of("two-phase-commit/only-informed-lost", at=3)), "its figure begins later"
     assert "new leader" not in text_of(diagram_of("zab/new-leader", at=2)).splitlines()[2], "n2 is not elected yet"
@@ -162,6 +164,10 @@ def test_a_commit_does_not_seem_to_follow_from_too_few_answers():
 def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
     text = text_of(diagram_of("zab/four-ways", at=1))
     assert re.search(r"vote n5 \(epoch 3.*elects n5.*n4 thinks", text, re.DOTALL)
+
+
+def test_a_vote_that_is_still_in_flight_is_drawn_so_that_its_node_does_not_seem_silent():
+    assert re.search("Yes.*in flight|in flight.*Yes", text_of(diagram_of("three-phase-commit/waits-in-doubt", at=3)))
 
 
 def test_the_margin_names_each_phase_once():
@@ -215,7 +221,7 @@ def test_a_branch_drops_the_authors_titles_and_shows_faults_timeouts_and_disks()
 def test_a_message_that_outlives_its_sender_has_a_hollow_tail():
     model = diagram_of("two-phase-commit/commits", at=1)
     model.take(Crash("coordinator"))
-    assert re.search(r"✗ crash.*○━+ VoteRequest", after_rounds(model, 1), re.DOTALL)
+    assert re.search(r"sends VoteRequest.*✗ crash.*○━+ VoteRequest", after_rounds(model, 1), re.DOTALL)
 
 
 @pytest.mark.parametrize("details", [False, True])

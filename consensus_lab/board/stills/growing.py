@@ -26,7 +26,7 @@ from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, lanes_with_nouns
 from consensus_lab.board.stills.compared import compared_numbers, for_all_of
 from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
-from consensus_lab.board.stills.outcomes import in_words_of_board, outcomes_of
+from consensus_lab.board.stills.outcomes import with_outcomes
 from consensus_lab.board.stills.rounds import RoundEvents, phases_of
 from consensus_lab.board.style import role_of
 from consensus_lab.board.text import name_in
@@ -41,7 +41,7 @@ MOST_ROWS = 7
 """If the messages of a round would take more rows than this, only those of the board are drawn."""
 MOST_ROWS_IN_A_FOLD = 4
 """The same for a round into which an author has folded many steps, because they are of little interest."""
-MOST_ADDED_ROWS = 2
+MOST_ADDED_ROWS = 3
 """For the messages in flight that the board does not draw."""
 MOST_NOTICES = 2
 """If more nodes than this notice the same fault, they share a mark."""
@@ -75,7 +75,7 @@ class GrowingStill:
         self._follows_script = follows_script
         self._planned = planned
         self._events_by_round: dict[int, list[StillEvent]] = {}
-        self._sections: dict[tuple[int, bool, frozenset[Address]], Section] = {}
+        self._sections: dict[tuple[int, bool, tuple[tuple[int, Address], ...]], Section] = {}
         self.lanes = _lanes_in_order(deck.start.cast, list(planned.lanes) if planned else [])
 
     def is_of(self, deck: Deck, follows_script: bool, details: bool) -> bool:
@@ -89,16 +89,21 @@ class GrowingStill:
         """
         roles = lanes_with_nouns(self.deck.start.cast, StillPlan())
         if self._planned and self._follows_script and self._planned.steps.start <= self.deck.cursor_of(at) + 1:
-            return [self._planned.lanes, roles]
+            # A lane that stands in for others has a title such as "one of three acceptors".
+            planned = self._planned.lanes
+            incomplete = {role for node, role in roles.items() if node not in planned}
+            return [{node: title for node, title in planned.items() if roles[node] not in incomplete}, roles]
         return [roles]
 
     def section(self, at: int, current: int) -> Section:
         """What the round `at` adds to the diagram, while the viewer is at the round `current`."""
         self.events.catch_up()
-        crashed = self.events.crashed_in(at, current)
-        key = (at, at == current, crashed)
+        crashes = self.events.crashes_in(at, current)
+        crashed = {node for _, node in crashes}
+        key = (at, at == current, crashes)
         if key not in self._sections:
             section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
+            section = section._replace(events=sorted([*section.events, *self._departures(at, crashes)], key=rank_of))
             if at == current:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
@@ -106,17 +111,28 @@ class GrowingStill:
             self._sections[key] = section._replace(phases=phases_of(self.deck, at, section.events))
         return self._sections[key]
 
+    def _departures(self, at: int, crashes: Sequence[tuple[int, Address]]) -> list[StillEvent]:
+        """Marks for the messages of a round that outlive their sender. It must not seem to send while it is down."""
+        marks = {}
+        for crash_round, node in crashes:
+            flying = [event for event in self.events.in_flight(crash_round) if event.lane == node and not event.routine]
+            for event in flying:
+                if self.events.round_of[event.step] == at and not self._passing([event], at):
+                    text = tr("sends {message}", message=self._worded(event, at).text)
+                    marks[node, text] = StillEvent("value", event.step, node, text, text)
+        return list(marks.values())
+
     def _without_events(self, at: int, is_current: bool) -> Section:
         """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""
         if not is_current and self._passing(self._all_events(at), at) and self.deck.rounds[at].opener != "fold":
             return Section([])
-        if is_current and any(self.events.round_of[event.step] == at for event in self.in_flight(at)):
+        if is_current and self.news_in_flight(at):
             return Section([])
         headline = self.deck.headline(at)
         return Section([], headline, topic=headline)
 
     def _with_compared_numbers(self, section: Section, at: int) -> Section:
-        drawn = [*section.events, *self.in_flight(at)]
+        drawn = [*section.events, *self.news_in_flight(at)]
         recent_rounds = range(at, max(at - RECENT_ROUNDS, 0), -1)
         others = [event for round_ in recent_rounds for event in self._all_events(round_) if event.to]
         above = self.section(at - 1, current=at).events if at > 0 else []
@@ -126,16 +142,32 @@ class GrowingStill:
     def in_flight(self, at: int) -> list[StillEvent]:
         """The messages to draw in flight after a round. Nothing about them tells how they will end.
 
-        These are the ones that the board draws, and on a branch the rest of their waves.
+        These are the ones that the board draws. We add the others if they are few, because a node that has voted must
+        not seem to be silent. But only the board knows which ones would give away the answer to a question, and which
+        ones real servers have lost.
         """
         self.events.catch_up()
         flying = [self._worded(event, at) for event in self.events.in_flight(at)]
         drawn = self._on_the_board(flying, at)
-        if self.deck.rounds[at].on_branch and not self.events.is_recording:
-            of_board = [*drawn, *self._on_the_board(self._all_events(at), at)]
-            passing = self._passing(flying, at)
-            drawn += _rest_of_waves(of_board, [event for event in flying if event not in passing])
-        return [event for event in flying if event in drawn]
+        if self.events.is_recording:
+            return drawn
+        passing = self._passing(flying, at)
+        routes = {_route_of(event) for event in drawn}
+        others = {_route_of(event): event for event in flying if not event.routine and event not in passing}
+        candidates = [event for route, event in others.items() if route not in routes]
+        if self.deck.slide(at).question:  # A message to a node that is down cannot be the answer.
+            candidates = [event for event in candidates if event.to not in self.deck.world(at).processes]
+        lingering = self.deck.scene(at).board.lingering
+        of_this_round = [*drawn, *self._on_the_board(self._all_events(at), at)]
+        in_waves = _rest_of_waves(of_this_round, candidates) if self.deck.rounds[at].on_branch else []
+        awaited = [event for event in candidates if event in in_waves or type(event.value).__name__ not in lingering]
+        latest = [event for event in awaited if event in in_waves or self.events.round_of[event.step] == at]
+        added = next((each for each in (awaited, latest, in_waves) if _rows_for(each) <= MOST_ADDED_ROWS), [])
+        return [event for event in flying if event in drawn or event in added]
+
+    def news_in_flight(self, at: int) -> list[StillEvent]:
+        """The messages that a round has sent, and that the board draws in flight. They count as part of that round."""
+        return [event for event in self._on_the_board(self.in_flight(at), at) if self.events.round_of[event.step] == at]
 
     def others_in_flight(self, at: int) -> list[StillEvent]:
         """The other messages in flight, which only the details draw. One arrow stands for all copies of a message."""
@@ -146,15 +178,9 @@ class GrowingStill:
     def _all_events(self, at: int) -> list[StillEvent]:
         """The events of a round, in which the board's outcomes replace the decisions of their nodes."""
         if at not in self._events_by_round:
-            outcomes = outcomes_of(self.deck, at)
-            with_outcome = {outcome.lane for outcome in outcomes if outcome.chips[0].look != "gone"}
-            events = []
-            for event in self.events.of_round(at):
-                if event.kind != "decision":
-                    events.append(self._worded(event, at))
-                elif event.lane not in with_outcome:
-                    events.append(in_words_of_board(self._worded(event, at), self.deck.scene(at)))
-            self._events_by_round[at] = sorted([*events, *outcomes], key=rank_of)
+            events = [self._worded(event, at) for event in self.events.of_round(at)]
+            events = with_outcomes(events, self.deck, at)
+            self._events_by_round[at] = sorted(events, key=rank_of)
         return self._events_by_round[at]
 
     def _worded(self, event: StillEvent, at: int) -> StillEvent:
@@ -264,8 +290,9 @@ def _what_is_folded(messages: Sequence[StillEvent]) -> str:
     names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
     if len(messages) <= 1:
         return tr("1 more message: {names}", names=names[0]) if names else ""
-    listed = tr(", ").join(names if len(names) <= MOST_NAMED else [*names[:MOST_NAMED], "…"])
-    return tr("{count} more messages: {names}", count=len(messages), names=listed)
+    if len(names) > MOST_NAMED:
+        return tr("{count} more messages, from {first} to {last}", count=len(messages), first=names[0], last=names[-1])
+    return tr("{count} more messages: {names}", count=len(messages), names=tr(", ").join(names))
 
 
 def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
@@ -273,18 +300,9 @@ def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
 
 
 def _rest_of_waves(drawn: Sequence[StillEvent], flying: Sequence[StillEvent]) -> list[StillEvent]:
-    """The messages that complete a broadcast or a wave of answers, of which a part would look like the whole.
-
-    There are none if they would crowd the picture.
-    """
-    routes = {_route_of(event) for event in drawn}
+    """The messages that complete a broadcast or a wave of answers, of which a part would look like the whole."""
     hubs = {(end, event.text) for event in drawn for end in (event.lane, event.to)}
-    rest = {}
-    for event in flying:
-        is_in_wave = (event.lane, event.text) in hubs or (event.to, event.text) in hubs
-        if is_in_wave and _route_of(event) not in routes:
-            rest[_route_of(event)] = event
-    return list(rest.values()) if _rows_for(list(rest.values())) <= MOST_ADDED_ROWS else []
+    return [event for event in flying if (event.lane, event.text) in hubs or (event.to, event.text) in hubs]
 
 
 def _is_drawn_as(event: StillEvent, arrow: Arrow, cast: Cast) -> bool:

@@ -39,7 +39,26 @@ class Result(NamedTuple):
     text: str
 
 
-def outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
+def with_outcomes(events: Sequence[StillEvent], deck: Deck, at: int) -> list[StillEvent]:
+    """The events of a round and its outcomes, each of which replaces the decisions of its node."""
+    outcomes = _outcomes_of(deck, at)
+    # The board turns a decision red if it violates an invariant. Here its own color shows the disagreement.
+    boxes = [event for event in events if event.kind == "decision" and event.chips]
+    for box in boxes:
+        alike = [mark for mark in outcomes if mark.lane == box.lane and mark.text.endswith(box.text)]
+        recolored = [mark for mark in alike if is_at_stake(mark.chips[0])]
+        outcomes = [mark._replace(chips=box.chips) if mark in recolored else mark for mark in outcomes]
+    deciders = {outcome.lane for outcome in outcomes if outcome.chips[0].look != "gone"}
+    kept = []
+    for event in events:
+        if event.kind != "decision":
+            kept.append(event)
+        elif event.lane not in deciders:
+            kept.append(_in_words_of_board(event, deck.scene(at)))
+    return [*kept, *outcomes]
+
+
+def _outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
     """A mark for each outcome of a round, dated with the step that has caused it."""
     if at == 0 or deck.is_burst(at):
         return []
@@ -70,7 +89,7 @@ def outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
     return [mark for mark in marks if all(node in deck.start.machines for node in mark.among or [mark.lane])]
 
 
-def in_words_of_board(decision: StillEvent, scene: Scene) -> StillEvent:
+def _in_words_of_board(decision: StillEvent, scene: Scene) -> StillEvent:
     """Word a decision that is no outcome of its round. The board may show it in another round, or as a badge."""
     board = scene.board
     if any((result.node, result.text) == (decision.lane, decision.text) for result in _results_on(board)):

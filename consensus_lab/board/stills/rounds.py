@@ -59,12 +59,12 @@ class RoundEvents:
                 step = deck.steps[index]
                 if step.choice.fault:
                     crashed = self.world_after(index).processes.keys() - step.world.processes.keys()
-                    self._crashes += [(at, node) for node in crashed]
+                    self._crashes += [(at, node) for node in sorted(crashed)]
         self._last_read = deck.last
 
-    def crashed_in(self, first: int, last: int) -> frozenset[Address]:
-        """The nodes that crash in the rounds from `first` to `last`."""
-        return frozenset(node for at, node in self._crashes if first <= at <= last)
+    def crashes_in(self, first: int, last: int) -> tuple[tuple[int, Address], ...]:
+        """The round and the node of each crash in the rounds from `first` to `last`."""
+        return tuple((at, node) for at, node in self._crashes if first <= at <= last)
 
     def world_after(self, step_number: int) -> World:
         return self._deck.steps[step_number - 1].world if step_number else self._deck.start
@@ -95,7 +95,9 @@ class RoundEvents:
         is_old = self.round_of[message.step] < at - 1
         is_mentioned = round_.opener != "fold" and message.ended - 1 in round_.shown
         step = self._deck.steps[message.ended - 1]
-        has_effect = message.fate != "lost" and bool(step.asked)
+        # Without its lost vote, a node would seem never to have voted.
+        is_missed = type(message.value).__name__ not in self._deck.scene(at).board.lingering
+        has_effect = is_missed if message.fate == "lost" else bool(step.asked)
         return is_old and not is_mentioned and not has_effect and isinstance(step.choice, Deliver | Drop)
 
     def _with_races(self, events: list[StillEvent]) -> Iterator[StillEvent]:
@@ -215,7 +217,7 @@ def _as_decision(event: StillEvent) -> StillEvent:
 
 
 def phases_of(deck: Deck, at: int, events: Sequence[StillEvent]) -> tuple[str, str]:
-    """The phase in which a round begins, and the one in which these events of it happen, if the board has phases.
+    """The phase for the summary of a round, and the one in which these events of it happen, if there are phases.
 
     The board names the phase that a whole round has reached, which may be far beyond that of its first arrow.
     """
@@ -229,7 +231,9 @@ def phases_of(deck: Deck, at: int, events: Sequence[StillEvent]) -> tuple[str, s
         phases = deck.board_after(first.ended - 1).phases
         if phases is None or type(first.value).__name__ not in phases.answers:
             phases = deck.board_after(first.ended).phases
-    return _name_of(at_first), _name_of(phases)
+    # A fold that begins in a later phase often has only a few leftovers of it.
+    is_from_the_start = at_first is not None and at_first.current == 0
+    return _name_of(at_first if is_from_the_start else phases), _name_of(phases)
 
 
 def _name_of(phases: Phases | None) -> str:

@@ -17,7 +17,7 @@ from consensus_lab.board.stills.events import ARRIVES, Fate
 from consensus_lab.board.terminal.canvas import Canvas
 from consensus_lab.board.text import shortened, width_of
 
-TIPS = {"arrived": "▶◀", "refused": "⊘⊘", "lost": "✗✗", "flying": "▷◁", "held": "✂✂"}
+TIPS = {"arrived": "▶◀", "refused": "⊘⊘", "lost": "✗✗", "flying": "▷◁", "held": "▷◁"}
 """For each fate, the tip of an arrow that points to the right, and of one that points to the left."""
 FATE_TONES = {"refused": "amber", "lost": FAILURE, "held": FAILURE}
 LOOP = "↻"
@@ -104,6 +104,8 @@ class FanPainter:
             canvas.put(x, y, "○" if x in fan.hollow_tails else "●", pen.word_tone)
         for x in fan.receivers:
             canvas.put(x, y, rightward_tip if x > fan.senders[0] else leftward_tip, tip_tone)
+        for start, end in fan.arrows if fan.fate == "held" else ():  # They have not got far.
+            canvas.put(start + 1 if start < end else start - 1, y, "✂", tip_tone)
         if fan.meets_from_both_sides and rightward_tip != leftward_tip:
             canvas.put(fan.receivers[0] - 1, y, f"{rightward_tip}│{leftward_tip}", tip_tone)
         for x in {start for start, end in fan.arrows if start == end}:
@@ -150,6 +152,8 @@ class FanPainter:
         width = width_of(text)
         has_loop = any(start == end for start, end in fan.arrows)
         taken = 2 * (int(fan.meets_from_both_sides) + int(has_loop and fan.left < hub < fan.right))
+        if fan.fate == "held":
+            taken += 2
         placed = []
         for left, right in gaps:
             room = right - left - 1 - taken

@@ -29,6 +29,7 @@ GUTTER = 5
 """The columns at the left for the numbers of the rounds."""
 CURRENT = "▍"
 """Marks the rows of the current round."""
+ARROW_STARTS = frozenset("●○╭╮")
 NARROWEST_PITCH = 14
 """The names of the phases get a column of their own only if the lanes then stay this far apart."""
 FEWEST_ROWS = 4
@@ -106,11 +107,12 @@ class _Painter:
         return self._still.section(at, current=self._slide.at)
 
     def heads(self) -> Canvas:
-        """The names of the nodes. Their titles get a second row, unless all are the same."""
+        """The names of the nodes. Their titles get a row or two, unless all are the same."""
         canvas = self._canvas()
         titles = {node: self._title_of(node) for node in self.lanes.xs}
-        has_second_row = len(set(titles.values())) > 1
-        canvas.row(int(has_second_row))
+        if len(set(titles.values())) == 1:
+            titles = dict.fromkeys(titles, ())
+        canvas.row(max(map(len, titles.values()), default=0))
         leaders = {card.name for card in self._slide.scene.cards if card.standing.rank == "leader"}
         for node, x in self.lanes.xs.items():
             name = shortened(node, self.lanes.pitch - 1)
@@ -121,25 +123,31 @@ class _Painter:
             if width_of(name) + 4 < self.lanes.pitch and (status or node in leaders):
                 sign, tone = {"down": ("✗", FAILURE), "paused": ("‖", "amber")}.get(status or "", ("★", "ink"))
                 canvas.put(right + 1, 0, sign, tone, bold=True)
-            if has_second_row:
-                left = min(x - width_of(titles[node]) // 2, self._width - width_of(titles[node]))
-                canvas.words(max(left, 0), 1, titles[node], "grey")
+            for y, line in enumerate(titles[node], 1):
+                left = min(x - width_of(line) // 2, self._width - width_of(line))
+                canvas.words(max(left, 0), y, line, "grey")
         return canvas
 
-    def _title_of(self, node: Address) -> str:
-        """The first title that has room."""
-        titles = [each[node] for each in self._still.titles(self._slide.at) if node in each]
-        return next((title for title in titles if width_of(title) < self.lanes.pitch), "")
+    def _title_of(self, node: Address) -> tuple[str, ...]:
+        """The lines of the first title that has room."""
+        pitch = self.lanes.pitch
+        for title in (each[node] for each in self._still.titles(self._slide.at) if node in each):
+            if width_of(title) < pitch:
+                return (title,) if title else ()
+            lines = wrapped(title, pitch)
+            if len(lines) == 2 and " ".join(lines) == title:  # No word is divided.
+                return lines
+        return ()
 
     def key(self, rows: Sequence[Line]) -> list[Line]:
         """Explain the signs in these rows that don't explain themselves."""
         signs = {cell.text for row in rows for cell in row}
         current = next((y for y, row in enumerate(rows) if _is_current(row)), len(rows))
         latest_signs = {cell.text for row in rows[current:] for cell in row}
-        meanings = {PENCIL: tr("saved to disk"), LOOP: tr("a message to itself")}
+        meanings = {PENCIL: tr("saved to disk"), LOOP: tr("a message to itself"), "○": tr("sent a while ago")}
         texts = [f"{sign} {meaning}" for sign, meaning in meanings.items() if sign in signs]
-        meanings = {"○": tr("has been in flight for a while"), "←": tr("the answer to a client")}
-        texts += [f"{sign} {meaning}" for sign, meaning in meanings.items() if sign in latest_signs]
+        if "←" in latest_signs:
+            texts.append(f"← {tr('the answer to a client')}")
         solid = meaning_of_solid_boxes(self._slide.scene.board)
         if FLAT["solid"][0] in signs and width_of(solid) > LONGEST_MEANING:
             texts.append(f"{'█'.join(FLAT['solid'])} {solid}")
@@ -213,7 +221,7 @@ class _Painter:
         before = still.events.world_after(min(still.deck.rounds[at].numbers, default=0))
         self.lanes.draw(canvas, rows, _statuses_in(before), pen)
         if at == self._slide.at:
-            self._draw_flying(canvas, self._in_flight(is_fresh=True), pen)
+            self._draw_flying(canvas, still.news_in_flight(at), pen)
         numbers = {0: first} if first == at else {0: first, summary_rows: at}
         for y, number in numbers.items():
             if y < len(canvas.rows):
@@ -223,7 +231,9 @@ class _Painter:
                 canvas.put(left - 1, y, CURRENT, "blue")
         of_summary, _ = self._section(first).phases
         _, of_events = section.phases
-        return [(row, of_summary if y < summary_rows else of_events) for y, row in enumerate(canvas.rows)]
+        arrow_rows = [y for y, row in enumerate(canvas.rows) if any(cell.text in ARROW_STARTS for cell in row)]
+        first_arrow = min(arrow_rows, default=len(canvas.rows)) if summary_rows else 0
+        return [(row, of_summary if y < first_arrow else of_events) for y, row in enumerate(canvas.rows)]
 
     def _rows_of_events(self, section: Section) -> list[list[Stroke]]:
         if not section.is_exchange:
@@ -238,12 +248,6 @@ class _Painter:
         below = [event for event in section.events if not event.to and event.step >= first_arrival]
         return [*self.lanes.rows_of(strokes_of(above)), *broadcasts.values(), *self.lanes.rows_of(strokes_of(below))]
 
-    def _in_flight(self, is_fresh: bool) -> list[StillEvent]:
-        """The messages in flight that the current round has sent, and that so belong to it, or else the older ones."""
-        round_of = self._still.events.round_of
-        at = self._slide.at
-        return [event for event in self._still.in_flight(at) if (round_of[event.step] == at) == is_fresh]
-
     def _draw_flying(self, canvas: Canvas, events: Sequence[StillEvent], pen: Pen) -> None:
         self.lanes.draw(canvas, self._flying_rows(events), self.statuses, pen)
 
@@ -251,7 +255,8 @@ class _Painter:
         slide = self._slide
         still = self._still
         canvas = self._canvas()
-        self._draw_flying(canvas, self._in_flight(is_fresh=False), PALE)
+        news = still.news_in_flight(slide.at)
+        self._draw_flying(canvas, [event for event in still.in_flight(slide.at) if event not in news], PALE)
         # The board knows which messages would give the answer away, and which ones real servers have lost.
         if not still.details or slide.question or still.events.is_recording:
             return canvas.rows

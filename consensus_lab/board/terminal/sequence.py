@@ -176,9 +176,12 @@ class Lanes:
         """Add these rows at the bottom of the canvas. `statuses` has the nodes that are not running above them."""
         statuses = dict(statuses)
         heading = None  # the label above the latest arrows
+        senders: set[Address] = set()  # theirs
         for row in rows:
             if any(stroke.event.to not in ("", stroke.event.lane) for stroke in row):
-                heading = self._draw_fan(canvas, row, statuses, pen, heading)
+                has_same_senders = {stroke.event.lane for stroke in row} == senders
+                heading = self._draw_fan(canvas, row, statuses, pen, heading if has_same_senders else None)
+                senders = {stroke.event.lane for stroke in row}
                 continue
             heading = None
             y = self.add_empty_row(canvas, statuses)
