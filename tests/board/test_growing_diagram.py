@@ -218,6 +218,12 @@ def test_a_branch_drops_the_authors_titles_and_shows_faults_timeouts_and_disks()
     assert "Ann's bank" in text_of(model)
 
 
+def test_a_decision_stands_above_the_message_that_announces_it_even_if_a_crash_follows():
+    model = diagram_of("two-phase-commit/commits", at=4)
+    model.take(Crash("coordinator"))
+    assert re.search("decided commit.*sends Commit.*✗ crash", text_of(model), re.DOTALL)
+
+
 def test_a_message_that_outlives_its_sender_has_a_hollow_tail():
     model = diagram_of("two-phase-commit/commits", at=1)
     model.take(Crash("coordinator"))

@@ -28,7 +28,19 @@ from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
 from consensus_lab.sim import Fire, Reset, Submit, Wipe, World, WorldStep
 
 Kind = Literal[
-    "message", "request", "timeout", "fault", "write", "value", "span", "decision", "answer", "down", "cut", "violation"
+    "message",
+    "request",
+    "timeout",
+    "fault",
+    "write",
+    "value",
+    "span",
+    "decision",
+    "answer",
+    "down",
+    "cut",
+    "violation",
+    "departure",
 ]
 Fate = Literal["arrived", "refused", "lost", "flying", "held"]
 ARRIVES = ("arrived", "refused")
@@ -36,7 +48,7 @@ BOXES = ("hollow", "solid")
 """The looks of the chips that a node really holds. A dashed chip is only expected, or not on disk yet."""
 TERM = re.compile(r"(t|term )(?P<number>\d+)")
 ORDER_IN_A_STEP = (
-    "write", "request", "timeout", "back up", "fault", "value", "decision", "end of span",
+    "write", "request", "timeout", "back up", "fault", "value", "decision", "departure", "end of span",
     "down", "span", "answer", "message", "cut", "violation",
 )  # fmt: skip
 """The order of the events of one step. A step is atomic, so we choose the order that is easiest to follow: a lock is
@@ -48,7 +60,7 @@ class StillEvent(NamedTuple):
 
     A "value" is a change of state that is written on a lane, such as "term 2". A "span" is a state that lasts for a
     while, such as holding a lock. Values, spans, downtimes and cuts last until the next event of their kind, lane and
-    `name`.
+    `name`. A "departure" marks where a message has left, if its arrow stands much further down.
     """
 
     kind: Kind

@@ -14,7 +14,6 @@ An author's plan was made for a small, finished figure. So it chooses only the o
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
 from collections.abc import Collection, Mapping, Sequence
 from statistics import mean
 from typing import NamedTuple
@@ -23,8 +22,8 @@ from consensus_lab.board.deck import Deck
 from consensus_lab.board.scenes.arrows import AND_OTHERS
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.speech import answer_of, token_of
-from consensus_lab.board.stills import Still, StillPlan, lanes_with_nouns
-from consensus_lab.board.stills.compared import compared_numbers, for_all_of
+from consensus_lab.board.stills import Still, StillPlan, folding, lanes_with_nouns
+from consensus_lab.board.stills.compared import compared_numbers
 from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
 from consensus_lab.board.stills.outcomes import with_outcomes
 from consensus_lab.board.stills.rounds import RoundEvents, phases_of
@@ -43,13 +42,8 @@ MOST_ROWS_IN_A_FOLD = 4
 """The same for a round into which an author has folded many steps, because they are of little interest."""
 MOST_ADDED_ROWS = 3
 """For the messages in flight that the board does not draw."""
-MOST_NOTICES = 2
-"""If more nodes than this notice the same fault, they share a mark."""
 RECENT_ROUNDS = 12
 """How far back we look for the message that has a compared number."""
-MOST_NAMED = 5
-"""The line for the messages that are not drawn names at most this many of their classes."""
-FAULTS = ("down", "cut")
 MESSAGES = ("message", "request", "answer")
 
 
@@ -119,7 +113,7 @@ class GrowingStill:
             for event in flying:
                 if self.events.round_of[event.step] == at and not self._passing([event], at):
                     text = tr("sends {message}", message=self._worded(event, at).text)
-                    marks[node, text] = StillEvent("value", event.step, node, text, text)
+                    marks[node, text] = StillEvent("departure", event.step, node, text, text)
         return list(marks.values())
 
     def _without_events(self, at: int, is_current: bool) -> Section:
@@ -162,7 +156,8 @@ class GrowingStill:
         in_waves = _rest_of_waves(of_this_round, candidates) if self.deck.rounds[at].on_branch else []
         awaited = [event for event in candidates if event in in_waves or type(event.value).__name__ not in lingering]
         latest = [event for event in awaited if event in in_waves or self.events.round_of[event.step] == at]
-        added = next((each for each in (awaited, latest, in_waves) if _rows_for(each) <= MOST_ADDED_ROWS), [])
+        few_enough = [each for each in (awaited, latest, in_waves) if folding.rows_for(each) <= MOST_ADDED_ROWS]
+        added = few_enough[0] if few_enough else []
         return [event for event in flying if event in drawn or event in added]
 
     def news_in_flight(self, at: int) -> list[StillEvent]:
@@ -203,25 +198,25 @@ class GrowingStill:
         passing = self._passing(all_events, at)
         essential = self._essential(at, passing, is_current)
         events = [event for event in self._usual(at, crashed) if event not in passing]
-        events = _with_notices_joined([event for event in all_events if event in events or event in essential])
+        events = folding.with_notices_joined([event for event in all_events if event in events or event in essential])
         summed_up = [event for event in passing if event not in events and self._topic_of(event, at)]
 
         is_fold = self.deck.rounds[at].opener == "fold"
-        is_crowded = _rows_for(events) > (MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS)
+        is_crowded = folding.rows_for(events) > (MOST_ROWS_IN_A_FOLD if is_fold else MOST_ROWS)
         if is_crowded or (is_fold and summed_up) or self._has_hidden_group_work(events, at):
             cast = self.deck.start.cast
-            kept = [event for event in events if event in essential or _outlasts_a_fold(event, events, cast)]
+            kept = [event for event in events if event in essential or folding.outlasts_a_fold(event, events, cast)]
             summed_up += [event for event in events if event.to and event not in kept]
-            events = _in_waves(kept) if summed_up else events
-        section = Section(events, is_exchange=_is_exchange(events))
+            events = folding.in_waves(kept) if summed_up else events
+        section = Section(events, is_exchange=folding.is_exchange(events))
 
         messages = [event for event in summed_up if event.to]
         if is_current or not summed_up:
-            return section._replace(summary=_what_is_folded(messages))
+            return section._replace(summary=folding.what_is_folded(messages))
         if is_fold:  # Its sentence no longer stands below the diagram.
             return section._replace(summary=self.deck.headline(at))
         if any(event not in passing for event in summed_up):
-            return section._replace(summary=_what_is_folded(messages))
+            return section._replace(summary=folding.what_is_folded(messages))
         topic = self._topic_of(summed_up[0], at)
         has_result = any(event.kind == "decision" for event in summed_up)
         summary = SENTENCE_END.split(self.deck.headline(at))[0] if has_result else topic
@@ -285,16 +280,6 @@ class GrowingStill:
         return [event for event in events if event in chosen]
 
 
-def _what_is_folded(messages: Sequence[StillEvent]) -> str:
-    """Count the messages that are not drawn, and name their classes. Empty if there are none."""
-    names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
-    if len(messages) <= 1:
-        return tr("1 more message: {names}", names=names[0]) if names else ""
-    if len(names) > MOST_NAMED:
-        return tr("{count} more messages, from {first} to {last}", count=len(messages), first=names[0], last=names[-1])
-    return tr("{count} more messages: {names}", count=len(messages), names=tr(", ").join(names))
-
-
 def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
     return event.lane, event.to, event.text
 
@@ -313,74 +298,6 @@ def _is_drawn_as(event: StillEvent, arrow: Arrow, cast: Cast) -> bool:
     to = {"request": event.lane, "answer": CLIENT}.get(event.kind, event.to)
     has_ends = arrow.sender in (sender, cast.group_of(sender)) and arrow.to in (to, cast.group_of(to))
     return has_ends and (event.fate == arrow.fate or {event.fate, arrow.fate} == {"flying", "held"})
-
-
-def _rows_for(events: Sequence[StillEvent]) -> int:
-    """About as many rows as the messages among these events take. Equal ones that share an end also share a row."""
-    alike: defaultdict[tuple[str, str], list[StillEvent]] = defaultdict(list)
-    for event in events:
-        if event.to:
-            alike[event.text, event.fate].append(event)
-    rows = 0
-    for messages in alike.values():
-        fans = min(len({event.lane for event in messages}), len({event.to for event in messages}))
-        repeats = max(Counter((event.lane, event.to) for event in messages).values())
-        rows += fans * repeats
-    return rows
-
-
-def _with_notices_joined(events: Sequence[StillEvent]) -> list[StillEvent]:
-    """If many nodes notice the same fault, such as a broken link, one mark names them all."""
-    joined = []
-    for event in events:
-        alike = [other for other in events if other.kind == "fault" and other.text == event.text]
-        if len(alike) <= MOST_NOTICES:
-            joined.append(event)
-        elif event is alike[0]:
-            joined.append(for_all_of(sorted({other.lane for other in alike}), event))
-    return joined
-
-
-def _in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
-    """Let equal messages travel together, as they do on the board, unless a fault happens between them."""
-    faults = [event.step for event in events if event.kind in FAULTS]
-    firsts: dict[tuple[str, str], StillEvent] = {}
-    together = []
-    for event in sorted(events, key=lambda event: event.last_step):
-        if event.to:
-            first = firsts.setdefault((event.text, event.fate), event)
-            if not any(min(first.step, event.step) < fault <= event.ended for fault in faults):
-                event = event._replace(step=first.step, ended=first.ended, has_lost_race=False)
-        together.append(event)
-    # Below the last arrow, what is true of several nodes comes first, because the others can only learn of it.
-    last_departure = max((event.step for event in together if event.to), default=0)
-    later_steps = [event.step for event in together if event.step > last_departure]
-    if later_steps and not faults:
-        first_step = min(later_steps)
-        bands = [event for event in together if event.among and event.step > first_step]
-        others = [event for event in together if event not in bands]
-        together = [*(band._replace(step=first_step) for band in bands), *others]
-    return sorted(together, key=rank_of)
-
-
-def _outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent], cast: Cast) -> bool:
-    """Whether an event is drawn even in a crowded round: a fault, an outcome, or a node's last decision."""
-    if event.kind in FAULTS or (event.kind == "decision" and event.value is None):
-        return True
-    if cast.group_of(event.lane) != event.lane and not event.chips:  # It is only a step of the group's own log.
-        return False
-    decisions = [other for other in events if other.kind == "decision" and other.lane == event.lane]
-    return event in decisions[-1:]
-
-
-def _is_exchange(events: list[StillEvent]) -> bool:
-    """Whether several nodes broadcast to each other, as in an election, and no fault or rejection comes between."""
-    if any(event.kind in FAULTS or event.fate == "refused" for event in events):
-        return False
-    links = {(event.lane, event.to) for event in events if event.to not in ("", event.lane)}
-    talkers = {sender for sender, _ in links} & {to for _, to in links}
-    has_hub = any(all(node in link for link in links) for node in talkers)
-    return len(talkers) > 2 and len(links) >= 2 * len(talkers) and not has_hub
 
 
 def _lanes_in_order(cast: Cast, planned: Sequence[Address]) -> list[Address]:
