@@ -45,6 +45,17 @@ class Picture:
         yield from self._missing_outcomes()
         yield from self._missing_numbers()
         yield from self._misplaced_labels()
+        yield from self._wrong_phase()
+
+    def _wrong_phase(self):
+        """A fold may span several phases."""
+        phases = self.scene.board.phases
+        if phases and self.model.deck.rounds[self.model.at].opener != "fold":
+            names = [re.sub(r"^\d\. ?", "", name).upper() for name in phases.names]
+            rows = self.rows[: len(self.rows) - len(self.current) + 1]
+            headings = [name for row in rows for name in names if "".join(row).startswith(f" {name} ")]
+            if headings[-1:] not in ([], [names[phases.current]]):
+                yield f"phase: {headings[-1]}"
 
     def _xs_of(self, name):
         return [self.xs[node] for node in self.model.world.cast.groups.get(name, [name])]

@@ -170,6 +170,25 @@ def test_a_vote_that_is_still_in_flight_is_drawn_so_that_its_node_does_not_seem_
     assert re.search("Yes.*in flight|in flight.*Yes", text_of(diagram_of("three-phase-commit/waits-in-doubt", at=3)))
 
 
+def test_an_arrow_between_groups_reaches_each_of_their_servers_and_the_leaders_have_stars():
+    picture = Picture(diagram_of("replicated-commit/commits", at=7))
+    tips = {node for node, x in picture.xs.items() for row in picture.current if row[x] in "◀▶"}
+    assert tips == {"a1", "a2", "a3", "b1", "b2", "b3"}
+    assert re.findall(r"(\w+) ★", picture.drawing.plain()) == ["a1", "s1", "b1"]
+
+
+def test_each_node_that_the_board_calls_learned_has_that_outcome():
+    assert "".join(map("".join, Picture(diagram_of("paxos/duel", at=13)).current)).count("▐learned red▌") == 4
+
+
+def test_escape_returns_to_the_round_in_which_an_arrived_message_was_lost():
+    model = diagram_of("two-phase-commit/commits", at=2)
+    request = model.deck.world(1).network.flight[0]
+    model.take(Drop(request.sender, request.to, request.message), back=1)
+    model.back_to_the_story()
+    assert model.at == 2
+
+
 def test_the_margin_names_each_phase_once():
     margin = re.findall(r"^ ([A-Z]+) +\d+ ", text_of(diagram_of("zab/normal", at=99)), re.MULTILINE)
     assert re.search("PRECOMMIT +4 ", text_of(diagram_of("three-phase-commit/partition-splits", at=5)))
@@ -200,7 +219,7 @@ def test_a_message_in_flight_does_not_betray_that_it_will_be_rejected():
     assert "⊘ rejected" in text_of(model)
 
 
-def test_a_branch_drops_the_authors_titles_and_shows_faults_timeouts_and_disks():
+def test_a_branch_shows_faults_timeouts_and_disks():
     model = diagram_of("two-phase-commit/commits", at=2)
     heads = text_of(model).splitlines()[1]
     vote = model.world.network.flight[0]
@@ -209,7 +228,8 @@ def test_a_branch_drops_the_authors_titles_and_shows_faults_timeouts_and_disks()
     text = after_rounds(model, 3)
     assert text.splitlines()[1].split()[:2] == heads.split()[:2]
     assert all(words in text for words in ("◷ timeout", "▐decided abort▌"))
-    assert not any(words in text for words in ("Ann", "✎", "T1"))
+    assert "Ann's bank" in text, "the board says so, too"
+    assert not any(words in text for words in ("✎", "T1"))
     model.take(Crash("p1"))
     assert all(words in text_of(model) for words in ("✗ crash", "✎ Prepared", "p1 ✗"))
     model.details = True
@@ -244,7 +264,7 @@ def test_an_improvised_election_takes_one_line_and_its_connections_are_details()
     model = diagram_of(free_session(free_board("zab", nodes=5)))
     assert "vote n" in after_rounds(model, 1)
     text = after_rounds(model, 4)
-    assert re.search(r"ELECTION +1 +⋯ n5 is elected\.\n.*FOLLOWERINFO", text), text
+    assert re.search(r"ELECTION +1–\d +⋯ n5 is elected\.\n.*FOLLOWERINFO", text), text
     assert not re.search("vote n|Connect", text)
     model.details = True
     assert "Connect" in text_of(model, (100, 60))

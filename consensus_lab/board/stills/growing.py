@@ -80,6 +80,7 @@ class GrowingStill:
         """The words below the names of the nodes: the author's, as far as there are any, and then the roles.
 
         A title such as "new leader" need not be true before the plan's first event, or once a viewer leaves the script.
+        Then it stays only while the board says the same.
         """
         roles = lanes_with_nouns(self.deck.start.cast, StillPlan())
         if self._planned and self._follows_script and self._planned.steps.start <= self.deck.cursor_of(at) + 1:
@@ -87,7 +88,9 @@ class GrowingStill:
             planned = self._planned.lanes
             incomplete = {role for node, role in roles.items() if node not in planned}
             return [{node: title for node, title in planned.items() if roles[node] not in incomplete}, roles]
-        return [roles]
+        badges = self.deck.scene(at).board.badges
+        planned = self._planned.lanes if self._planned else {}
+        return [{node: title for node, title in planned.items() if title == badges.get(node, Chip()).text}, roles]
 
     def section(self, at: int, current: int) -> Section:
         """What the round `at` adds to the diagram, while the viewer is at the round `current`."""
@@ -271,9 +274,13 @@ class GrowingStill:
 
     def _on_the_board(self, events: Sequence[StillEvent], at: int) -> list[StillEvent]:
         """For each arrow of the board, the one of these events that it stands for."""
-        chosen = []
+        cast = self.deck.start.cast
+        chosen: list[StillEvent] = []
         for arrow in self.deck.scene(at).arrows:
-            fitting = [event for event in events if _is_drawn_as(event, arrow, self.deck.start.cast)]
+            fitting = [event for event in events if _is_drawn_as(event, arrow, cast)]
+            if arrow.sender in cast.groups or arrow.to in cast.groups:  # It stands for a copy to each server.
+                chosen += {(event.lane, event.to): event for event in fitting}.values()
+                continue
             with_its_label = [event for event in fitting if event.text == arrow.label.removesuffix(AND_OTHERS)]
             in_order = sorted(with_its_label or fitting, key=lambda event: event.ended)
             chosen += in_order[:1] if arrow.is_earlier else in_order[-1:]

@@ -55,7 +55,30 @@ def with_outcomes(events: Sequence[StillEvent], deck: Deck, at: int) -> list[Sti
             kept.append(event)
         elif event.lane not in deciders:
             kept.append(_in_words_of_board(event, deck.scene(at)))
-    return [*kept, *outcomes]
+    return [*kept, *outcomes, *_news_of_decision(deck, at, kept)]
+
+
+def _news_of_decision(deck: Deck, at: int, events: Sequence[StillEvent]) -> Iterator[StillEvent]:
+    """A node that only hears of a decision may get the same badge as one that has made it, such as "learned red"."""
+    if at == 0 or deck.is_burst(at):
+        return
+    badges = deck.scene(at).board.badges
+    earlier = deck.scene(at - 1).board.badges
+    latest = deck.world(at).decisions[-len(badges) :]
+    worded = {badges[node].text for node, value in latest if _is_badge_for(value, badges.get(node, Chip()))}
+    deciders = {event.lane for event in events if event.kind == "decision"}
+
+    def has_badge(node: Address, step: int) -> bool:
+        return deck.board_after(step).badges.get(node, Chip()).text == badges[node].text
+
+    for node, badge in badges.items():
+        is_new = badge.text != earlier.get(node, Chip()).text
+        if badge.text in worded and is_new and node in deck.start.machines and node not in deciders:
+            yield _mark(_first_step(deck, at, partial(has_badge, node)), node, badge._replace(look="solid"))
+
+
+def _is_badge_for(decided: object, badge: Chip) -> bool:
+    return isinstance(decided, str) and badge.text.endswith(f" {decided}")
 
 
 def _outcomes_of(deck: Deck, at: int) -> list[StillEvent]:
@@ -100,7 +123,7 @@ def _in_words_of_board(decision: StillEvent, scene: Scene) -> StillEvent:
             text = tr("{fact} ({state})", fact=chip.text, state=chip.label)
             return decision._replace(text=text, chips=(chip,))
     badge = board.badges.get(decision.lane, Chip())
-    if isinstance(decision.value, str) and badge.text.endswith(f" {decision.value}"):  # such as "learned red"
+    if _is_badge_for(decision.value, badge):
         return decision._replace(text=badge.text)
     return decision
 

@@ -219,18 +219,20 @@ def _as_decision(event: StillEvent) -> StillEvent:
 def phases_of(deck: Deck, at: int, events: Sequence[StillEvent]) -> tuple[str, str]:
     """The phase for the summary of a round, and the one in which these events of it happen, if there are phases.
 
-    The board names the phase that a whole round has reached, which may be far beyond that of its first arrow.
+    It is the phase that the board names, except in a fold, which may end far beyond the phase of its arrows.
     """
-    if at == 0 or deck.scene(at, details=True).board.phases is None:
-        return "", ""
+    of_board = deck.scene(at, details=True).board.phases
+    if at == 0 or of_board is None or deck.rounds[at].opener != "fold":
+        return _name_of(of_board), _name_of(of_board)
     at_first = deck.board_after(deck.cursor_of(at - 1)).phases
     phases = at_first
-    arrivals = [event for event in events if event.to and event.fate in ARRIVES]
+    arrivals = sorted((event for event in events if event.to and event.fate in ARRIVES), key=lambda event: event.ended)
     if arrivals:
-        first = min(arrivals, key=lambda event: event.ended)
-        phases = deck.board_after(first.ended - 1).phases
-        if phases is None or type(first.value).__name__ not in phases.answers:
-            phases = deck.board_after(first.ended).phases
+        kind = type(arrivals[0].value)
+        first_wave = [event.ended for event in arrivals if type(event.value) is kind]
+        phases = deck.board_after(first_wave[0] - 1).phases
+        if phases is None or kind.__name__ not in phases.answers:
+            phases = deck.board_after(first_wave[-1]).phases
     # A fold that begins in a later phase often has only a few leftovers of it.
     is_from_the_start = at_first is not None and at_first.current == 0
     return _name_of(at_first if is_from_the_start else phases), _name_of(phases)

@@ -15,6 +15,7 @@ from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.stills.growing import GrowingStill, Section
 from consensus_lab.board.stills.outcomes import LONGEST_MEANING, meaning_of_solid_boxes
+from consensus_lab.board.style import elected_leaders
 from consensus_lab.board.terminal.canvas import Canvas, Line, Span, Spot
 from consensus_lab.board.terminal.fans import LOOP, Pen
 from consensus_lab.board.terminal.remarks import alarm_lines, paragraph
@@ -114,13 +115,16 @@ class _Painter:
             titles = dict.fromkeys(titles, ())
         canvas.row(max(map(len, titles.values()), default=0))
         leaders = {card.name for card in self._slide.scene.cards if card.standing.rank == "leader"}
+        world = self._still.deck.world(self._slide.at)
+        if world.cast.groups:  # The board has cards for the groups, and not for their servers.
+            leaders |= set(elected_leaders(world))
         for node, x in self.lanes.xs.items():
             name = shortened(node, self.lanes.pitch - 1)
             left = x - width_of(name) // 2
             status = self.statuses.get(node)
             right = canvas.put(left, 0, name, FAILURE if status == "down" else "ink", bold=True)
             canvas.spots.append(Spot(left, 0, right - left, 1, node))
-            if width_of(name) + 4 < self.lanes.pitch and (status or node in leaders):
+            if width_of(name) + 4 <= self.lanes.pitch and (status or node in leaders):
                 sign, tone = {"down": ("✗", FAILURE), "paused": ("‖", "amber")}.get(status or "", ("★", "ink"))
                 canvas.put(right + 1, 0, sign, tone, bold=True)
             for y, line in enumerate(titles[node], 1):
@@ -222,10 +226,14 @@ class _Painter:
         self.lanes.draw(canvas, rows, _statuses_in(before), pen)
         if at == self._slide.at:
             self._draw_flying(canvas, still.news_in_flight(at), pen)
-        numbers = {0: first} if first == at else {0: first, summary_rows: at}
+        numbers = {summary_rows: str(at), 0: str(first)}
+        if first == at:
+            numbers = {0: str(at)}
+        elif not section.events and len(f"{first}–{at}") <= GUTTER:
+            numbers = {0: f"{first}–{at}"}
         for y, number in numbers.items():
             if y < len(canvas.rows):
-                canvas.put(self._indent, y, str(number).rjust(GUTTER - 2), pen.word_tone, bold=pen.is_bold)
+                canvas.put(self._indent, y, number.rjust(GUTTER - 2), pen.word_tone, bold=pen.is_bold)
         if pen is BRIGHT:
             for y in range(len(canvas.rows)):
                 canvas.put(left - 1, y, CURRENT, "blue")

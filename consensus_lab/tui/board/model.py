@@ -49,6 +49,7 @@ class BoardModel:
         self._at = 0
         self._open_frames: dict[tuple[str, bool], Frame] = {}  # by the board and by `details`
         self._left_at: dict[Branch, int] = {}  # the round of the story at which a branch left it
+        self._returns_to: dict[Branch, int] = {}  # the round that was in sight then, which may be a later one
 
     # -- what there is to see ----------------------------------------------------------------------------------------
 
@@ -309,11 +310,13 @@ class BoardModel:
             done = all(session.take(*pick) for pick in own)
         else:
             left = at if self.in_the_story else self.left_at
+            last_seen = self._last_seen_in_the_story()
             # The rounds may have reordered the recorded steps. `picks` repeats those that the picture already shows.
             keep, picks = deck.path_to(at)
             done = session.branch_off(keep, [*picks, *own], branch_name(choice))
             if done:
                 self._left_at[session.branch] = left
+                self._returns_to[session.branch] = last_seen
                 if picks:
                     session.branch.left = keep + len(picks)
                 self._begin(session.branch, keep + len(picks))
@@ -340,6 +343,7 @@ class BoardModel:
             branch = branch.fork(keep, experiment.text)
             branch.left = len(kept) if picks else branch.left
             self._left_at[branch] = at if self.in_the_story else self.left_at
+            self._returns_to[branch] = self._last_seen_in_the_story()
             session.branches.append(branch)
         session.branch = branch
         branch.steps = [*kept, *new]
@@ -351,10 +355,14 @@ class BoardModel:
         self.show(self.deck.last)
         session.notice = experiment.note
 
+    def _last_seen_in_the_story(self) -> int:
+        """To lose a message that has arrived, a branch begins one round before the one that the viewer saw."""
+        return self.at if self.in_the_story else self._returns_to.get(self.session.branch, self.left_at)
+
     def back_to_the_story(self) -> None:
-        """Return to the round at which this branch has left the story. The branch is kept."""
+        """Return to the round at which the viewer has left the story. The branch is kept."""
         if not (self.in_the_story or self.session.free):
-            left = self.left_at
+            left = self._last_seen_in_the_story()
             self.session.branch = self.session.branches[0]
             self.show(left)
 
