@@ -62,7 +62,7 @@ def in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
         if event.to:
             first = firsts.setdefault((event.text, event.fate), event)
             if not any(min(first.step, event.step) < fault <= event.ended for fault in faults):
-                departure = min(event.step, max(first.ended - 1, first.step))
+                departure = max(first.ended - 1, first.step)
                 event = event._replace(step=departure, ended=first.ended, has_lost_race=False)
         together.append(event)
     # Below the last arrow, what is true of several nodes comes first, because the others can only learn of it.

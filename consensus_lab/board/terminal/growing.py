@@ -30,7 +30,8 @@ GUTTER = 5
 """The columns at the left for the numbers of the rounds."""
 CURRENT = "▍"
 """Marks the rows of the current round."""
-ARROW_STARTS = frozenset("●○╭╮")
+ARROWS_AND_BOXES = frozenset("●○╭╮▐")
+"""The marks above the first of these signs still belong to the phase of a round's summary."""
 NARROWEST_PITCH = 14
 """The names of the phases get a column of their own only if the lanes then stay this far apart."""
 FEWEST_ROWS = 4
@@ -239,9 +240,9 @@ class _Painter:
                 canvas.put(left - 1, y, CURRENT, "blue")
         of_summary, _ = self._section(first).phases
         _, of_events = section.phases
-        arrow_rows = [y for y, row in enumerate(canvas.rows) if any(cell.text in ARROW_STARTS for cell in row)]
-        first_arrow = min(arrow_rows, default=len(canvas.rows)) if summary_rows else 0
-        return [(row, of_summary if y < first_arrow else of_events) for y, row in enumerate(canvas.rows)]
+        later = [y for y, row in enumerate(canvas.rows) if any(cell.text in ARROWS_AND_BOXES for cell in row)]
+        boundary = min(later, default=len(canvas.rows)) if summary_rows else 0
+        return [(row, of_summary if y < boundary else of_events) for y, row in enumerate(canvas.rows)]
 
     def _rows_of_events(self, section: Section) -> list[list[Stroke]]:
         if not section.is_exchange:
