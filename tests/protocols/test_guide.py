@@ -324,7 +324,9 @@ def test_it_gets_the_whole_picture(installed):
 
 
 def test_its_timer_has_its_own_words(installed):
-    assert "the wait for the backups at primary, in 1 s" in {scene.timer for scene in scenes(free(NAME, 3))}
+    """The board names a timer only when nothing is in flight, so a backup must fail to answer."""
+    timers = [scene.timer for scene in scenes(free(NAME, "crash b1", 4))]
+    assert any(timer.startswith("the wait for the backups at primary, in ") for timer in timers)
 
 
 def test_a_player_that_cannot_be_loaded_stops_no_other_comparison(installed):
