@@ -352,6 +352,11 @@ def tone_in(chip: Chip) -> str:
     return chip.tone
 
 
+def words_of(chip: Chip) -> str:
+    """The label and the text of a chip, in one line."""
+    return f"{chip.label} {chip.text}".strip()
+
+
 def is_at_stake(chip: Chip) -> bool:
     """Whether a chip is red and dashed. One that is red only because it holds the value "red" does not count."""
     return chip.look == "dashed" and tone_in(chip) == FAILURE

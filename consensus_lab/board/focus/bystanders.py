@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
-from consensus_lab.board.slide import Card, Scene, is_at_stake
+from consensus_lab.board.slide import Card, Scene, is_at_stake, words_of
 from consensus_lab.kernel import Address
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import called
@@ -91,4 +91,4 @@ def in_quiet_words(card: Card) -> Card:
 def _quiet(chip: Chip) -> Chip:
     if not chip.text or is_at_stake(chip) or chip.gauge is not None or chip.look == "gone":
         return chip
-    return chip._replace(text=f"{chip.label} {chip.text}".strip(), label="", tone="grey", look="plain")
+    return chip._replace(text=words_of(chip), label="", tone="grey", look="plain")

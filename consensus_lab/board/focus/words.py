@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from consensus_lab.board.focus.bystanders import in_quiet_words
-from consensus_lab.board.slide import Card, Scene, is_at_stake
+from consensus_lab.board.slide import Card, Scene, is_at_stake, words_of
 from consensus_lab.board.text import width_of, without_remark
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Grid, Tally
@@ -49,20 +49,16 @@ def with_writing(card: Card, scene: Scene) -> Card:
     if isinstance(scene.board.body, Grid):
         chips += [chip for (row, _), chip in scene.board.body.cells.items() if row == card.name]
     writing = Chip(tr("writing"), "amber", unsaved=True)
-    if any(writing.text in _words_of(chip) for chip in chips):
+    if any(writing.text in words_of(chip) for chip in chips):
         return card
     longer = card._replace(standing=card.standing._replace(facts=(*facts, writing)))
     has_room = scene.details or len(lines_of(longer)) <= MOST_LINES
     return longer if has_room else card
 
 
-def _words_of(chip: Chip) -> str:
-    return f"{chip.label} {chip.text}".strip()
-
-
 def _width(chips: Sequence[Chip]) -> int:
     """The remark "(writing)" does not count, or a fact could lose its place just while it matters."""
-    texts = [without_remark(_words_of(chip)) if chip.unsaved else _words_of(chip) for chip in chips]
+    texts = [without_remark(words_of(chip)) if chip.unsaved else words_of(chip) for chip in chips]
     return width_of(SEPARATOR.join(texts))
 
 
@@ -100,7 +96,7 @@ def _by_urgency(card: Card, caption: str) -> list[Chip | Tally | str]:
 
 
 def _is_mentioned(fact: Chip, caption: str) -> bool:
-    return re.search(rf"(?<!\w){re.escape(_words_of(fact))}(?!\w)", caption, re.ASCII) is not None
+    return re.search(rf"(?<!\w){re.escape(words_of(fact))}(?!\w)", caption, re.ASCII) is not None
 
 
 def _with_only(card: Card, parts: Sequence[Chip | Tally | str]) -> Card:

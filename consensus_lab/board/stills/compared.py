@@ -6,10 +6,11 @@ import re
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.slide import words_of
 from consensus_lab.board.stills.events import BOXES, TERM, StillEvent
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Chip, Column, Grid
+from consensus_lab.presentation.picture import Board, Column, Grid
 
 NUMBER = re.compile(r"(?<![\d.])\d+\.[a-z]*\d+(?!\d)")
 """A ballot such as 2.p1, or a zxid such as 1.4."""
@@ -110,7 +111,3 @@ def _state_on(board: Board, step: int) -> Iterator[StillEvent]:
             text = words_of(chip)
         if chip.look != "gone":
             yield StillEvent("value", step, row, text, text, name="cell")
-
-
-def words_of(chip: Chip) -> str:
-    return f"{chip.label} {chip.text}".strip()

@@ -53,7 +53,8 @@ class Section(NamedTuple):
     events: list[StillEvent]
     summary: str = ""  # stands for the events that are left out
     is_exchange: bool = False  # many messages cross, so each broadcast gets one row, whenever its copies arrive
-    phases: tuple[str, str] = ("", "")  # the names of the phases in which its summary begins and its events happen
+    phase_of_summary: str = ""
+    phase_of_events: str = ""  # A fold may begin in one phase, and have its arrows in a later one.
     topic: str = ""  # what the summary is about, if one line may stand for several rounds in a row with this topic
 
 
@@ -105,12 +106,13 @@ class GrowingStill:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
                 section = self._without_events(at, at == current)
-            self._sections[key] = section._replace(phases=phases_of(self.deck, at, section.events))
+            of_summary, of_events = phases_of(self.deck, at, section.events)
+            self._sections[key] = section._replace(phase_of_summary=of_summary, phase_of_events=of_events)
         return self._sections[key]
 
     def _departures(self, at: int, crashes: Sequence[tuple[int, Address]]) -> list[StillEvent]:
         """Marks for the messages of a round that outlive their sender. It must not seem to send while it is down."""
-        marks = {}
+        marks: dict[tuple[Address, str], StillEvent] = {}  # one for all copies of a broadcast
         for crash_round, node in crashes:
             flying = [event for event in self.events.in_flight(crash_round) if event.lane == node and not event.routine]
             for event in flying:
@@ -159,6 +161,7 @@ class GrowingStill:
         in_waves = _rest_of_waves(of_this_round, candidates) if self.deck.rounds[at].on_branch else []
         awaited = [event for event in candidates if event in in_waves or type(event.value).__name__ not in lingering]
         latest = [event for event in awaited if event in in_waves or self.events.round_of[event.step] == at]
+        # We add the largest of these three sets that is small enough.
         few_enough = [each for each in (awaited, latest, in_waves) if folding.rows_for(each) <= MOST_ADDED_ROWS]
         added = few_enough[0] if few_enough else []
         return [event for event in flying if event in drawn or event in added]
@@ -251,7 +254,9 @@ class GrowingStill:
         usual = []
         for event in self._all_events(at):
             is_left_out_by_board = bool(event.to) and scene.board.on_arrows.get(type(event.value).__name__) == ""
-            is_detail = event.text not in records if event.kind == "write" else event.routine or is_left_out_by_board
+            is_detail = event.routine or is_left_out_by_board
+            if event.kind == "write":
+                is_detail = event.text not in records
             if not is_detail:
                 usual.append(event)
         return usual

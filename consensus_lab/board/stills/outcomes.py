@@ -14,8 +14,8 @@ from itertools import groupby
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.slide import Scene, in_order, is_at_stake
-from consensus_lab.board.stills.compared import NUMBER, words_of
+from consensus_lab.board.slide import Scene, in_order, is_at_stake, words_of
+from consensus_lab.board.stills.compared import NUMBER
 from consensus_lab.board.stills.events import BOXES, StillEvent
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address

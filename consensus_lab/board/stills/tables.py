@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from consensus_lab.board.slide import bars
+from consensus_lab.board.slide import bars, words_of
 from consensus_lab.kernel import Address
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -91,7 +91,7 @@ def _row_of(node: Address, board: Board, grid: Grid, world: World, keys: list[An
     for column, count, chip in bars(grid.cells, node, keys):
         if chip.look == "plain":  # a remark on what the node would do, which a reader would take for what it did
             continue
-        text = f"{chip.label} {chip.text}".strip() if plan.labels else chip.text
+        text = words_of(chip) if plan.labels else chip.text
         boxes.append(Box(column, count, Chip(text, chip.tone, chip.look)))
     facts = tuple(fact for fact in standing.facts if fact.topic in plan.facts.split())
     if is_group and board.badges.get(node, Chip()).text:

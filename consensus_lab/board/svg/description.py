@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from consensus_lab.board.scenes import cuts_in_words
-from consensus_lab.board.slide import Arrow, Card, Scene, bars
+from consensus_lab.board.slide import Arrow, Card, Scene, bars, words_of
 from consensus_lab.board.svg.diagram import diagram_facts
 from consensus_lab.board.svg.seats import guest_name
 from consensus_lab.language.sentences import tr
@@ -43,7 +43,7 @@ def _chip(chip: Chip) -> str:
     """The words of a chip, with what its look says."""
     if chip.gauge is not None:
         return tr("{percent}% of its time is left", percent=round(100 * chip.gauge))
-    words = f"{chip.label} {chip.text}".strip()
+    words = words_of(chip)
     looks = {"solid": tr("{text} (filled)", text=words), "gone": tr("{text} (struck out)", text=words)}
     return looks.get(chip.look, words) if words else ""
 

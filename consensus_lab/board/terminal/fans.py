@@ -151,7 +151,11 @@ class FanPainter:
             gaps = [gap for gap in pairwise(self._xs) if hub in gap and fan.left <= gap[0] and gap[1] <= fan.right]
         width = width_of(text)
         has_loop = any(start == end for start, end in fan.arrows)
-        taken = 2 * (int(fan.meets_from_both_sides) + int(has_loop and fan.left < hub < fan.right))
+        taken = 0  # A sign beside a lane takes two cells from the label, which stays in the middle of its gap.
+        if fan.meets_from_both_sides:
+            taken += 2
+        if has_loop and fan.left < hub < fan.right:
+            taken += 2
         if fan.fate == "held":
             taken += 2
         placed = []

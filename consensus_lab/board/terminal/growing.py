@@ -238,11 +238,10 @@ class _Painter:
         if pen is BRIGHT:
             for y in range(len(canvas.rows)):
                 canvas.put(left - 1, y, CURRENT, "blue")
-        of_summary, _ = self._section(first).phases
-        _, of_events = section.phases
+        of_summary = self._section(first).phase_of_summary
         later = [y for y, row in enumerate(canvas.rows) if any(cell.text in ARROWS_AND_BOXES for cell in row)]
         boundary = min(later, default=len(canvas.rows)) if summary_rows else 0
-        return [(row, of_summary if y < boundary else of_events) for y, row in enumerate(canvas.rows)]
+        return [(row, of_summary if y < boundary else section.phase_of_events) for y, row in enumerate(canvas.rows)]
 
     def _rows_of_events(self, section: Section) -> list[list[Stroke]]:
         if not section.is_exchange:
