@@ -23,7 +23,6 @@ from consensus_lab.grading.grade import Credit, GraderFailed, grade
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, gradescope, suspicion
-from consensus_lab.grading.runner.later_release import why_release_cannot_judge
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import python_name
@@ -166,9 +165,8 @@ def _message_for_student(error: BadInput | GraderFailed, hidden_tests: Path | No
 def _as_text(report: Report) -> str:
     """The report in Gradescope's format. The temporary folder means nothing to a student, so paths leave it out."""
     temporary_folder = Path(report.submission).parent
-    reason = why_release_cannot_judge(report)
     # In a `strict` report, the exercises that the file lacks, or leaves to the library, have failed.
-    text = without_tests(reason) if reason else gradescope(report.strict())
+    text = gradescope(report.strict())
     return text.replace(f"{temporary_folder}/", "")
 
 

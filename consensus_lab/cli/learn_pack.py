@@ -15,14 +15,11 @@ from consensus_lab.cli.grade_report import indented, offer_absent_exercises, pri
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
+from consensus_lab.grading.runner.imports import import_from_source
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.units import units
 from consensus_lab.whole_files import write_whole
 from consensus_lab.work import progress
@@ -34,7 +31,6 @@ from consensus_lab.work.taking import take_progress
 from consensus_lab.work.unit_progress import progress_lines
 from consensus_lab.work.written import is_untouched
 
-LOADING_SECONDS = 5.0
 NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
 )
@@ -63,7 +59,7 @@ def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
         warnings = list(_warnings_on(book, packed))
-        done = tr("; ").join(_progress_of({book.lesson.name: packed}))
+        done = tr("; ").join(progress_lines({book.lesson.name: packed}))
     if is_untouched(book):
         click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
     elif warnings:
@@ -87,9 +83,9 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
             for name, book in written.items():
                 take_progress(book, packed[name])
             _write_pack(file.name, pack_lessons({name: files_of(book) for name, book in packed.items()}, student), "")
-        click.echo(tr("{file} has this work of yours:", file=file))
-        print_lines(*indented(_progress_of(packed)))
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
+        click.echo(tr("{file} has this work of yours:", file=file))
+        print_lines(*indented(progress_lines(packed)))
     # A sentence that several lessons share comes once, after the last of them.
     print_lines(*reversed(dict.fromkeys(reversed(warnings))))
     if assignment:
@@ -120,24 +116,11 @@ def _write_pack(name: str, data: bytes, source: str) -> Path:
     return file
 
 
-def _progress_of(books: Mapping[str, Workbook]) -> Iterator[str]:
-    broken = [name for name, book in books.items() if _error_on_loading(book)]
-    yield from progress_lines({name: book for name, book in books.items() if name not in broken})
-    for name in broken:
-        yield tr("{name}: {title}", name=name, title=tr("Python cannot load the file"))
-
-
 def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
     """Yield the reasons why the teacher's grader may give less for the `packed` copy than the student expects."""
     for place in imports_that_cannot_travel(book.exercise):
         yield tr(CANNOT_BE_PACKED, path=place)
-    half_written = progress.half_written_notes(book.lesson.name, read_text(book.exercise))
-    if half_written:
-        yield from (*half_written, progress.cost_of_half_written())
-    error = _error_on_loading(packed).replace(str(packed.exercise), str(book.exercise))
-    error = error.replace(str(packed.exercise.parent), str(book.exercise.parent))
-    if error and not (half_written and book.lesson.is_project):
-        yield from (error, tr("Repair that before you hand in, or the whole file may earn no points."))
+    yield from _check_by_loading(packed)
     folders = Folders.of_user()
     newer_copy = folders.newer_copy(book)
     if newer_copy:
@@ -151,12 +134,13 @@ def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
         yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)
 
 
-def _error_on_loading(book: Workbook) -> str:
-    """Why the file does not load even without its half-written code, as with a misspelled import. Empty if it does."""
-    runnable = book.runnable()
-    try:
-        with unnoticed(), time_limit(LOADING_SECONDS):
-            load_module(runnable.exercise)
-    except BadInput as error:
-        return str(error).replace(str(runnable.exercise), str(book.exercise))
-    return ""
+def _check_by_loading(packed: Workbook) -> list[str]:
+    """Return a warning of each part that does not load. In this scratch copy, such a part also loses its pass."""
+    if packed.lesson.modules:
+        import_from_source(str(packed.lesson.folder))
+    notes, remainder = progress.check_by_loading(packed.lesson.name, packed.exercise)
+    if remainder is None or not packed.can_run(remainder):
+        packed.remember(passed=[])
+        return [*notes, tr("As it is, your work on {lesson} earns no points.", lesson=packed.lesson.name)]
+    packed.remember(passed=sorted(packed.once_passed - remainder.lost.keys()))
+    return [*notes, progress.cost_of_half_written()] if notes else []

@@ -36,6 +36,9 @@ DOCSTRING = re.compile(r"[ \t]+[rR]?(?P<quotes>\"{3}|'{3})")
 """Matches the beginning of an indented line that opens with triple quotes."""
 QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
 """The statement that stands in for a missing rule."""
+ASSIGNMENT = re.compile(r"[\w, ]+(?::[^=\n]+)?=")
+CULPRIT = re.compile(r"(?:cannot import name|No module named) '([\w.]+)'|(\w+)\.py, line ")
+"""Finds what an import has failed on: a missing name, a missing module, or a module of the student's."""
 
 
 @dataclass(frozen=True)
@@ -239,6 +242,8 @@ class Flaw:
     line: int  # its number in the file
     code: str  # the text of that line
     error: Exception
+    sentence: str = ""  # If only loading has shown it: the loader's words, which begin with the place of the error.
+    alias: str = ""  # If only one of an import's names has failed: that one, as it stands before any `as`.
 
     @property
     def message(self) -> str:
@@ -262,44 +267,102 @@ def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder
     A statement is broken if it has a syntax error, or if loading it would look up a name that the file never defines.
     The `known_flaws` are further ones, which an attempt to load the file has shown.
     """
-    lines = lines_of(with_plain_line_ends(text))
+    text, failed_imports = _without_failed_aliases(text, known_flaws)
     blocks = blocks_of(text)
     names = {block: _names_bound_by(block) for block in blocks}
-    known = {*dir(builtins), *chain.from_iterable(names.values())}
+    known = {*dir(builtins), *failed_imports, *chain.from_iterable(names.values())}
     blamed: dict[Block, Flaw] = {}
     for block in blocks:
-        known_flaw = next((flaw for flaw in known_flaws if flaw.line - 1 in block.rows), None)
+        known_flaw = next((flaw for flaw in known_flaws if flaw.line - 1 in block.rows and not flaw.alias), None)
         flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known)
         if flaw is not None:
             blamed[block] = flaw
-    if not blamed:
+    flaws = tuple(sorted([*failed_imports.values(), *blamed.values()], key=lambda flaw: flaw.line))
+    if not flaws:
         return Remainder(text, (), {})
 
-    flaws = tuple(blamed.values())
-    needs = {block: _used_names(_tree_of(block.source)) for block in blocks if block not in blamed}
+    needs = {block: _global_names(_tree_of(block.source)) for block in blocks if block not in blamed}
+    provided = {*dir(builtins), *chain.from_iterable(names[block] for block in needs)}
+
+    def lost_with(block: Block) -> set[str]:
+        if "*" in names[block]:  # It may have been meant to define any name that nothing else does.
+            return set(chain.from_iterable(needs.values())) - known
+        # An earlier definition must not run in place of a broken one. But a name may well be imported twice.
+        is_definition = block.name or ASSIGNMENT.match(block.source)
+        return names[block] if is_definition else names[block] - provided
+
     lost: dict[str, Flaw] = {}
-    waiting = list(blamed)
+    waiting = [({name} - provided, flaw) for name, flaw in failed_imports.items()]
+    waiting += [(lost_with(block), flaw) for block, flaw in blamed.items()]
     while waiting:
-        broken = waiting.pop(0)
-        lost = dict.fromkeys(names[broken], blamed[broken]) | lost
-        lines[broken.rows.start : broken.rows.stop] = ["\n"] * len(broken.rows)
+        missing, cause = waiting.pop(0)
+        lost = dict.fromkeys(sorted(missing), cause) | lost
         for block, needed in needs.items():
-            # An earlier definition of the same name must not run in place of the broken one.
-            if block not in blamed and names[broken] & {block.name, *needed}:
-                blamed[block] = blamed[broken]
-                waiting.append(block)
-    return Remainder("".join(lines), flaws, lost)
+            if block not in blamed and missing & {block.name, *needed}:
+                blamed[block] = cause
+                waiting.append((names[block], cause))
+    return Remainder(_with_blocks_replaced(text, dict.fromkeys(blamed, "")), flaws, lost)
 
 
-def flaw_on_loading(text: str, line: int, message: str) -> Flaw | None:
-    """The flaw for an error that loading has raised in this line. None unless the line is in a class."""
-    for block in blocks_of(text):
-        header = HEADER.search(block.source)
-        is_class = bool(block.name) and header is not None and header[0].startswith("class")
-        if is_class and line - 1 in block.rows:
-            code = lines_of(block.source)[line - 1 - block.rows.start].strip()
-            return Flaw(block.name, line, code, RuntimeError(message))
+def _with_blocks_replaced(text: str, replacements: Mapping[Block, str]) -> str:
+    """Replace each of these statements by a single line. Blank lines fill the gap, so every line keeps its number."""
+    lines = lines_of(with_plain_line_ends(text))
+    for block, line in replacements.items():
+        lines[block.rows.start : block.rows.stop] = ["\n"] * len(block.rows)
+        lines[block.rows.start] = f"{line}\n"
+    return "".join(lines)
+
+
+def _without_failed_aliases(text: str, flaws: Sequence[Flaw]) -> tuple[str, dict[str, Flaw]]:
+    """Take single names out of imports. Returns the new text, and the flaw for each name that it no longer binds."""
+    failed = {}
+    for flaw in flaws:
+        block = _block_at(text, flaw.line)
+        statement = _import_in(block) if block and flaw.alias else None
+        if block is None or statement is None:
+            continue
+        failed |= {_bound_name(alias): flaw for alias in statement.names if alias.name == flaw.alias}
+        statement.names = [alias for alias in statement.names if alias.name != flaw.alias]
+        text = _with_blocks_replaced(text, {block: ast.unparse(statement) if statement.names else ""})
+    return text, failed
+
+
+def flaw_on_loading(text: str, line: int, sentence: str) -> Flaw | None:
+    """The flaw of the statement in this line, at which loading has stopped. None if there is no statement."""
+    block = _block_at(text, line)
+    if block is None:
+        return None
+    code = lines_of(block.source)[line - 1 - block.rows.start].strip()
+    # Most exercises share the imports at the top of the file, so one misspelled name must not take the others along.
+    statement = _import_in(block)
+    aliases = [alias.name for alias in statement.names] if statement else []
+    culprits = tuple(f"{missing or module}." for missing, module in CULPRIT.findall(sentence))
+    alias = next((name for name in aliases if f"{name}.".startswith(culprits)), "")
+    return Flaw(block.name, line, code, RuntimeError(sentence), sentence, alias)
+
+
+def _block_at(text: str, line: int) -> Block | None:
+    return next((block for block in blocks_of(text) if line - 1 in block.rows), None)
+
+
+def _import_in(block: Block) -> ast.Import | ast.ImportFrom | None:
+    """The syntax tree of a statement that is nothing but an import."""
+    statements = [] if syntax_error_in(block.source) else _tree_of(block.source).body
+    if len(statements) == 1 and isinstance(statements[0], ast.Import | ast.ImportFrom):
+        return statements[0]
     return None
+
+
+def _global_names(tree: ast.AST) -> set[str]:
+    """The names that a statement uses, without the parameters and local variables of its functions."""
+    local_uses = set()
+    for function in ast.walk(tree):
+        if isinstance(function, Function):
+            body = ast.Module(function.body, [])
+            local_names = _names_bound_in(body) | {node.arg for node in ast.walk(function) if isinstance(node, ast.arg)}
+            local_names.difference_update(*(node.names for node in ast.walk(body) if isinstance(node, ast.Global)))
+            local_uses |= {node for node in ast.walk(body) if isinstance(node, ast.Name) and node.id in local_names}
+    return {node.id for node in ast.walk(tree) if isinstance(node, ast.Name) and node not in local_uses}
 
 
 def _names_bound_by(block: Block) -> set[str]:

@@ -24,6 +24,7 @@ from consensus_lab import __version__
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.findings import NeverEnds, Refuted, SubjectCase, failure_of, headline
 from consensus_lab.grading.grade import grade, modules_for
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.rerun import Verdict, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
@@ -57,7 +58,10 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
     is stored, the exercise is graded first. Raises BadInput if the student's file does not load.
     """
     students_book = book
-    book = book.runnable()  # The grader has run this copy, if another exercise is half-written.
+    modules_folder = modules_for(book)
+    if modules_folder:
+        import_from_source(modules_folder)
+    book = loadable(book, exercise)
     path = book.traces / f"{exercise}.case"
     record = stored(path, book.exercise)  # `book.exercise` is the path of the student's file
     if record is None:
@@ -66,9 +70,6 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
         if record is None:
             return ReplayedCase(_verdict_without_case(report), printed={})
 
-    modules_folder = modules_for(book)
-    if modules_folder:
-        import_from_source(modules_folder)
     is_students_file = _students_file_filter(book)
     if debug:
         print(record.headline, end="\n\n")

@@ -115,13 +115,11 @@ def grade(
         is_additional = name != LESSON_TESTS
         deadline = time.monotonic() + credit.seconds / len(test_files)
         file_orders = replace(orders, is_additional=is_additional)
-        children = grading.run(ChildProcesses(book, file_orders, start, name, text, deadline, tell=on_progress))
-        events = children.events
-        _require_started(children, events, tests)
-        if orders.explain and not own and has_control(book):
-            # If an error recurs with our own solution in a control run, it is not the student's fault.
-            control_orders = replace(plain_orders, is_additional=is_additional, briefly=False)
-            excuse_faults(events, partial(control_run, children, control_orders))
+        is_controlled = orders.explain and not own and has_control(book)
+        control_orders = replace(plain_orders, is_additional=is_additional, briefly=False) if is_controlled else None
+        template = ChildProcesses(book, file_orders, start, name, text, deadline, tell=on_progress)
+        children = grading.run(template, control_orders)
+        _require_started(children, children.events, tests)
     report = grading.report(grading.runs)
     # Only official marks are given on another installation than the student's own.
     return with_later_release_excused(report) if orders.strict else report
@@ -153,7 +151,8 @@ def grade_stages(
         return with_later_release_excused(report) if strict else report
 
     def tell_listener(events: Events) -> None:
-        listener.stage_has_ended(report_on(events))
+        if not events.has_failed_to_load:
+            listener.stage_has_ended(report_on(events))
 
     # A warm process saves each stage the second that a new interpreter needs for its imports.
     starting = warm_start(lesson.folder / LESSON_TESTS, workers) if len(stages) > 1 else nullcontext(started)
@@ -163,7 +162,7 @@ def grade_stages(
         events = parallel.run(stages)
     # Tests that stand outside of all stages can only be run together with the rest.
     has_other_tests = not orders.only and not set(events.offered) <= set(stages)
-    if has_other_tests:
+    if has_other_tests or events.has_failed_to_load:  # Only `grade` sets broken code aside.
         return grade(book, strict=strict, **order_fields)
     return report_on(events)
 
@@ -270,14 +269,19 @@ class Grading:
         except (SyntaxError, ValueError):
             self._suspicious = []
 
-    def run(self, template: ChildProcesses) -> ChildProcesses:
-        """Run a file of tests on all of the submission that can be loaded. Return the processes that have done it."""
+    def run(self, template: ChildProcesses, control_orders: Orders | None) -> ChildProcesses:
+        """Run a file of tests on all of the submission that can be loaded. Return the processes that have done it.
+
+        If an error recurs with our own solution under the `control_orders`, it is not the student's fault.
+        """
         while True:
             book = self._judged.book
             orders = template.orders if book == self._book else replace(template.orders, modules=modules_for(book))
             children = ChildProcesses(book, orders, template.start, template.name, template.text, template.deadline)
             children.tell = template.tell
             events = children.run()
+            if control_orders:  # This comes first, so that the import of a broken library is not set aside.
+                excuse_faults(events, partial(control_run, children, control_orders))
             # What hidden tests find must not change the results that the student has been shown.
             if self.runs or not self._judged.set_aside_more(events):
                 self.runs.append(events)

@@ -1,7 +1,10 @@
-"""Lets the tests run on a file that has half-written code, so that only the exercises which need that code fail.
+"""Lets the tests run on a file that has half-written code.
 
-Most such mistakes show in the text (see `exercise_text.set_aside_broken`). Any other error that a class raises while it
-is being defined is found by the first run of the tests, which is then repeated without that class.
+**Whatever fails while the file loads costs only the exercises that need it.** That may be a class, one name of an
+import, or any other statement. All stages of a project need the same class, so they keep or lose their points together.
+
+Most such mistakes show in the text (see `exercise_text.set_aside_broken`). Any other is found by a run of the tests,
+which is then repeated without that statement.
 """
 
 from __future__ import annotations
@@ -16,14 +19,14 @@ from typing import Any
 from consensus_lab.grading.exercise_text import (
     Flaw,
     Remainder,
-    class_block,
     flaw_on_loading,
     set_aside_broken,
-    syntax_error_in,
 )
+from consensus_lab.grading.loading import MOST_FLAWS
 from consensus_lab.grading.runner.events import Ending, Events
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.python_errors import explained, followed, may_stand_for
+from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.whole_files import write_whole
@@ -40,15 +43,21 @@ class JudgedFile:
         self._original = book
         self._secret_files = secret_files
         self._is_disposable = is_disposable
-        # Every stage of a project tests the whole file, so nothing can be set aside there.
-        self._text = "" if book.lesson.is_project else read_text(book.exercise)
-        self._found_by_tests: dict[Flaw, str] = {}  # with the sentence that the tests gave for each
+        self._text = read_text(book.exercise)
+        self._found_by_tests: list[Flaw] = []
         self.book = book
         self.remainder = Remainder(self._text, flaws=(), lost={})
         remainder = set_aside_broken(self._text)
-        # If no exercise would be left, the tests get the whole file, and report Python's own error.
-        if remainder.flaws and any(class_block(remainder.text, exercise.name) for exercise in book.lesson.exercises):
+        if remainder.flaws and self._leaves_an_exercise(remainder):
             self._use(remainder)
+
+    def _leaves_an_exercise(self, remainder: Remainder) -> bool:
+        """If none is left, there is no point in setting code aside, and the tests report Python's own error."""
+        lesson = self._original.lesson
+        if lesson.is_project:
+            return self._original.can_run(remainder)
+        # A class may also be imported from a module beside the file.
+        return "import *" in remainder.text or any(exercise.name in remainder.text for exercise in lesson.exercises)
 
     def _use(self, remainder: Remainder) -> None:
         self.remainder = remainder
@@ -59,14 +68,18 @@ class JudgedFile:
             self.book = self._original.copy_with(self.remainder.text, self._secret_files)
 
     def set_aside_more(self, events: Events) -> bool:
-        """If a class has kept the file from loading in this run, set it aside too, and return True."""
-        message = next((ending.message for ending in events.ended.values() if ending.unloadable), "")
-        place = re.match(rf"{re.escape(str(self.book.exercise))}, line (\d+): ", message)
-        flaw = flaw_on_loading(self._text, int(place[1]), message[place.end() :]) if place else None
-        if flaw is None or flaw.name in self.remainder.lost or syntax_error_in(self.remainder.text):
+        """If a statement has kept the file from loading in this run, set it aside too, and return True."""
+        ending = next((ending for ending in events.ended.values() if ending.failed_line), None)
+        if ending is None or len(self._found_by_tests) == MOST_FLAWS:
             return False
-        self._found_by_tests[flaw] = self._with_original_path(message)
-        self._use(set_aside_broken(self._text, tuple(self._found_by_tests)))
+        flaw = flaw_on_loading(self.remainder.text, ending.failed_line, self._with_original_path(ending.message))
+        if flaw is None:
+            return False
+        remainder = set_aside_broken(self._text, (*self._found_by_tests, flaw))
+        if not self._leaves_an_exercise(remainder):
+            return False
+        self._found_by_tests.append(flaw)
+        self._use(remainder)
         return True
 
     def explain(self, events: Events) -> None:
@@ -92,15 +105,13 @@ class JudgedFile:
             sentence = self._sentence_on(flaw)
             if sentence in errors:
                 continue
-            if flaw.name:
-                notes.append(followed(sentence, tr("The tests ran without {name}.", name=flaw.name)))
-            else:
-                notes.append(followed(sentence, tr("The tests ran without that statement.")))
+            name = flaw.name or flaw.alias or f"“{shortened(flaw.code)}”"
+            notes.append(followed(sentence, tr("The tests ran without {name}.", name=name)))
         return notes
 
     def _sentence_on(self, flaw: Flaw) -> str:
-        if flaw in self._found_by_tests:
-            return self._found_by_tests[flaw]
+        if flaw.sentence:
+            return flaw.sentence
         sentence = f"{self._original.exercise}, line {flaw.line}: {flaw.message}"
         if isinstance(flaw.error, NameError) and flaw.error.name:
             other_words = set(re.findall(r"\w+", self.remainder.text)) - {flaw.error.name}
@@ -111,11 +122,15 @@ class JudgedFile:
         return explained(sentence, flaw.error)
 
     def _with_original_path(self, value: Any) -> Any:
-        """Name the student's own file instead of the copy, in a text or in the lists that JSON has made of texts."""
+        """Name the student's own files instead of the copies, in a text or in the lists that JSON has made of texts."""
         if isinstance(value, list):
             return [self._with_original_path(item) for item in value]
         if not isinstance(value, str):
             return value
-        copy = self.book.exercise
-        original = str(self._original.exercise)
-        return value.replace(os.path.abspath(copy), original).replace(str(copy), original)
+        if self.book == self._original:
+            return value
+        name = self.book.exercise.name
+        original_folder = str(self._original.exercise).removesuffix(name)
+        for copy in (os.path.abspath(self.book.exercise), str(self.book.exercise)):
+            value = value.replace(copy.removesuffix(name), original_folder)
+        return value

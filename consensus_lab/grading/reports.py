@@ -209,10 +209,10 @@ class Report:
 
         A report is incomplete if some exercises are absent and all the others have passed.
         """
+        if any(result.status == "unjudged" for result in self.results):
+            return "unjudged"  # This comes first, because it means that the points are not final.
         if self.errors:
             return "error"
-        if any(result.status == "unjudged" for result in self.results):
-            return "unjudged"
         # A failure in an optional stage of a project counts only in the cases that `is_optional` names.
         counting = [result for result in self.results if result in self._required or not result.is_optional]
         statuses = {result.status for result in counting}

@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
 from consensus_lab.grading.exercise_text import (
+    Remainder,
     definitions_of,
     parse,
     set_aside_broken,
@@ -28,9 +29,9 @@ from consensus_lab.grading.exercise_text import (
     with_plain_line_ends,
 )
 from consensus_lab.grading.judged import summed, survived
-from consensus_lab.grading.lessons import PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
+from consensus_lab.grading.lessons import DEFINED, PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.own_modules import imported_texts
-from consensus_lab.grading.projects.used_files import companions, own_modules
+from consensus_lab.grading.projects.used_files import companions, handed_in_as, own_modules, used_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.legacy_encodings import guess_text
@@ -436,10 +437,13 @@ class Workbook:
 
     def runnable(self, secret_files: Sequence[Path] = ()) -> Workbook:
         """This workbook, or a copy without the half-written code that keeps its file from loading. Raises BadInput."""
-        if self.lesson.is_project:
-            return self  # Every stage tests the whole file.
         remainder = set_aside_broken(read_text(self.exercise))
-        return self.copy_with(remainder.text, secret_files) if remainder.flaws else self
+        return self.copy_with(remainder.text, secret_files) if remainder.flaws and self.can_run(remainder) else self
+
+    def can_run(self, remainder: Remainder) -> bool:
+        """False if a project has lost what its starting file defines, because every stage needs that."""
+        needed = DEFINED.findall(self.lesson.read("exercise.py")) if self.lesson.is_project else []
+        return all(name not in remainder.lost and name in remainder.text for name in needed)
 
     def copy_with(self, text: str, secret_files: Sequence[Path] = ()) -> Workbook:
         """A copy that has this text, under the same name. Raises BadInput.
@@ -449,7 +453,7 @@ class Workbook:
         secrets = {file.resolve() for file in secret_files}
         folder = self.traces / RUNNABLE
         with writing(folder):
-            neighbors = {}
+            neighbors = {handed_in_as(name): file for name, file in used_files(self.lesson, self.exercise).items()}
             for file in self.exercise.parent.iterdir():
                 is_needed = file.suffix == ".py" or file.name in self.lesson.files
                 if is_needed and file.is_file() and not is_secret(file.name) and file.resolve() not in secrets:

@@ -46,6 +46,8 @@ def error_text(error: BaseException) -> str:
         return tr("input() cannot be used here, because there is no keyboard input while the tests run")
     if isinstance(error, SyntaxError):
         return error.msg  # its full text would repeat the file and the line
+    if isinstance(error, ImportError):
+        return str(error).replace(f" ({error.path})", "")  # A student would look for the mistake in that file.
     return str(error)
 
 

@@ -27,6 +27,7 @@ from consensus_lab.grading.difference_from_library import first_difference, own_
 from consensus_lab.grading.findings import JUDGES, Finding, Refuted, title
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
@@ -43,7 +44,6 @@ from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import blocking_flaw
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 from consensus_lab.steps.replay import Replay, replay
 from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
@@ -74,8 +74,7 @@ def search_for_harm(book: Workbook, exercise: Exercise) -> Harm:
     token = filing.set(place)
     try:
         with unnoticed(), rule_limit(), writing(place.path):
-            is_half_written = blocking_flaw(book.text, book.lesson, exercise.name) is not None
-            return _Search(book if is_half_written else book.runnable(), exercise).result()
+            return _Search(loadable(book, exercise.name), exercise).result()
     finally:
         filing.reset(token)
 

@@ -319,7 +319,7 @@ def _first_error(report: Report) -> str:
     failed = [result for result in report.results if result.status != "pass" and not result.is_optional]
     # A test that was not judged matters more than a failed one, because it means that the mark is not final.
     test_messages = [f"{result.number} {result.name}: {result.message}" for result in unjudged or failed]
-    messages = [*report.errors, *test_messages]
+    messages = test_messages if unjudged else [*report.errors, *test_messages]
     if not messages:
         return ""
     return messages[0].partition("\n")[0]

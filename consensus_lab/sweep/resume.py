@@ -142,8 +142,9 @@ def _is_complete(entry: Row) -> bool:
 
 
 def _is_outdated(entry: Row) -> bool:
-    """Before release 0.9.0, one half-written exercise kept a whole file from loading, which gave it 0 points."""
-    return "release" not in entry and entry["row"]["status"] == "error" and bool(entry["row"]["exercises"])
+    """Before release 0.11.0, one statement could keep a whole file from loading, which gave it 0 points."""
+    row = entry["row"]
+    return entry.get("release") in (None, "0.9.0", "0.10.0") and row["status"] == "error" and bool(row["exercises"])
 
 
 def _matches(value: object, schema: Schema) -> bool:

@@ -24,7 +24,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.files import Step
-from consensus_lab.work.moving_answers import Texts, code_of, foreign_imports, with_answer_of
+from consensus_lab.work.moving_answers import Texts, code_of, with_answer_of
 from consensus_lab.work.packs import ANSWERS
 from consensus_lab.work.written import answered, has_work, rule_names
 
@@ -153,7 +153,7 @@ def _merged_by_exercise(
     ]
 
     # Answers share the file's helpers. If taking one would change an answer that stays, we begin again without it.
-    taken = [name for name in better if foreign_imports(theirs.files, name) <= foreign_imports(ours.files)]
+    taken = list(better)
     while True:
         files = ours.files
         expected = {name: code for name, code in our_code.items() if name not in taken}

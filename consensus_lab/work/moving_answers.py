@@ -17,7 +17,7 @@ from consensus_lab.grading.exercise_text import (
     with_needs_of,
 )
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.own_modules import imported_texts, outside_modules
+from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.steps.methods import method_in
 from consensus_lab.work.packs import ANSWERS
 
@@ -71,12 +71,6 @@ def is_tested_alike(lesson: Lesson, exercise: str, one: Texts, other: Texts) -> 
         if (first.helpers, first.modules) != (second.helpers, second.modules):
             return False
     return True
-
-
-def foreign_imports(files: Texts, name: str = "") -> set[str]:
-    """The imports of one answer, or of all, that may be missing here. Any of them keeps the file from loading."""
-    code = "\n".join(map(ast.unparse, _needed_by(files[ANSWERS], name, ()))) if name else files[ANSWERS]
-    return outside_modules(code) - {file.removesuffix(".py") for file in files}
 
 
 def with_answer_of(ours: Texts, theirs: Texts, name: str, exercises: Collection[str]) -> Texts:

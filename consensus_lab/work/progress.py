@@ -2,18 +2,24 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.grading.exercise_text import set_aside_broken
+from consensus_lab.grading.exercise_text import Remainder, set_aside_broken
+from consensus_lab.grading.loading import load_remainder
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.methods import rule_at
 
 COST_OF_HALF_WRITTEN = (
-    "An exercise that needs such code earns no points. In a project, or with a grader older than 0.9.0, the whole file "
-    "earns none."
+    "An exercise that needs such code earns no points, and the others keep theirs. With a grader older than 0.11.0, "
+    "the whole file may earn none."
 )
+LOADING_SECONDS = 5.0
+"""More than the grader allows, because this process may not have imported the lesson's libraries yet."""
 
 
 class Count(NamedTuple):
@@ -46,13 +52,33 @@ def in_words(book: Workbook) -> str:
     return tr("{points}, and {extra:g} extra", points=words, extra=count.extra) if count.extra else words
 
 
-def half_written_notes(lesson: str, text: str) -> list[str]:
-    """A sentence on each part of a file that Python cannot run, for a student who is about to hand it in."""
+class LoadingCheck(NamedTuple):
+    """What the teacher's grader will find when it loads a file."""
+
+    notes: list[str]  # a sentence on each part that Python cannot run
+    remainder: Remainder | None  # None if nothing can be loaded
+
+
+def check_by_loading(lesson: str, file: Path) -> LoadingCheck:
+    """Load the scratch copy of a file that is about to be handed in. The notes name its folder after the lesson."""
+    try:
+        remainder = load_remainder(file, LOADING_SECONDS).remainder
+        notes = half_written_notes(lesson, read_text(file), remainder)
+    except BadInput as error:
+        remainder = None
+        notes = [str(error)]
+    return LoadingCheck([note.replace(str(file.parent), lesson) for note in notes], remainder)
+
+
+def half_written_notes(lesson: str, text: str, remainder: Remainder | None = None) -> list[str]:
+    """A sentence on each part of a file that Python cannot run. Without a `remainder`, only the text is examined."""
     notes = []
-    for flaw in set_aside_broken(text).flaws:
+    for flaw in (remainder or set_aside_broken(text)).flaws:
         place = {"lesson": lesson, "name": rule_at(text, flaw) or flaw.name, "line": flaw.line}
         code = shortened(flaw.code)
-        if flaw.name:
+        if flaw.sentence:
+            notes.append(flaw.sentence)
+        elif flaw.name:
             notes.append(tr("In {lesson}, {name} is half-written: Python cannot run “{code}”.", code=code, **place))
         else:
             notes.append(tr("In {lesson}, Python cannot run line {line}.", **place))

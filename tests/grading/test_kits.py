@@ -200,23 +200,28 @@ def test_kits_pin_what_is_installed_and_require_what_came_after_the_installation
     assert [line for line in required if "extra" not in line] == list(kits.requirements()) == expected
 
 
+def needing_later(line: str) -> str:
+    """A solution in which every exercise needs the name Later, which this line imports."""
+    return f"{line}\n" + LESSON.read("solution.py").replace("\nclass ", "\n@Later\nclass ")
+
+
 @pytest.mark.long
 @pytest.mark.parametrize(
     ("line", "missing"),
     [
         ("from consensus_lab.kernel import Later", "consensus_lab.kernel.Later"),
         ("from consensus_lab.later.messages import Later", "consensus_lab.later"),
-        ("import another_library", None),
+        ("import another_library as Later", None),
     ],
 )
 def test_a_file_that_imports_from_a_later_release_is_not_judged(tmp_path: Path, line: str, missing: str | None):
     (tmp_path / "submission").mkdir()
-    (tmp_path / "submission" / "exercise.py").write_text(f"{line}\n{LESSON.read('solution.py')}", "utf-8")
+    (tmp_path / "submission" / "exercise.py").write_text(needing_later(line), "utf-8")
     told = json.loads(results(tmp_path, LESSON.name))
     if missing:
-        assert told["output"].startswith(f"Not judged: the file imports {missing}, but")
+        assert f"Not judged: the file imports {missing}, but" in told["output"]
         assert "points" not in told["output"]
-        assert told["tests"] == []
+        assert not any("status" in test for test in told["tests"])
     else:
         assert "0 of 9 points" in told["output"]
 
@@ -227,7 +232,7 @@ def test_the_command_of_the_github_kit_does_not_judge_such_a_file_either(
     tmp_path: Path, options: list[str], status: str, exit_code: int
 ):
     file = tmp_path / "exercise.py"
-    file.write_text(f"from consensus_lab.kernel import Later\n{LESSON.read('solution.py')}", "utf-8")
+    file.write_text(needing_later("from consensus_lab.kernel import Later"), "utf-8")
     graded = CliRunner().invoke(main, ["grade", str(file), *options, "--json", str(tmp_path / "grade.json")])
     assert (json.loads((tmp_path / "grade.json").read_bytes())["status"], graded.exit_code) == (status, exit_code)
     assert ("later release" in " ".join(graded.output.split())) == (status == "unjudged")

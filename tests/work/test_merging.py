@@ -39,12 +39,12 @@ def test_a_project_is_compared_and_taken_as_a_whole(ours, theirs, is_replaced):
     assert merged(PROJECT, (), local, imported).files == (imported if is_replaced else local).files
 
 
-@pytest.mark.parametrize(("body", "is_added"), [("True", True), ("no_such_module.yes", False)])
-def test_an_import_that_fails_does_not_reach_the_local_file(body, is_added):
+@pytest.mark.parametrize(("body", "is_needed"), [("True", False), ("no_such_module.yes", True)])
+def test_an_answer_brings_only_the_imports_that_it_needs(body, is_needed):
     ours = Copy.of(work("ours", ExclusiveLock="right"))
     text = with_method(LOCKS.read(ANSWERS), LOCKS, "FencedStore", f"def takes(self, write):\n    return {body}\n")
     result = merged(LOCKS, (), ours, Copy({ANSWERS: text + "\nimport no_such_module\n"}))
-    assert ("no_such_module" in result.files[ANSWERS], bool(result.added)) == (False, is_added)
+    assert ("no_such_module" in result.files[ANSWERS], bool(result.added)) == (is_needed, True)
 
 
 def test_the_site_takes_a_repaired_rule_from_a_pack_with_its_mark():
@@ -75,7 +75,7 @@ def test_packing_checks_the_pack_and_names_a_package_that_it_lacks():
     book.write(book.text + "\nimport my_tools\n")
     shown = invoke("learn", "pack", LOCKS.name, "Ada").output
     assert "neither a package nor a link" in shown
-    assert "Python cannot load the file" in shown
+    assert "No module named 'my_tools'" in " ".join(shown.split())
 
 
 def test_filling_in_says_that_it_cannot_copy_a_module():

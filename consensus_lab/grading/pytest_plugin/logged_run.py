@@ -25,6 +25,7 @@ from consensus_lab.grading.findings import (
 )
 from consensus_lab.grading.judged import notes, tally
 from consensus_lab.grading.lessons import SOLUTIONS, WRONG, Lesson
+from consensus_lab.grading.loading import failed_line
 from consensus_lab.grading.pictures.failures import picture_of
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.promises import HYPOTHESIS
@@ -233,6 +234,7 @@ class LoggedRun:
         # A requirement is a property that a test checks on generated inputs. Its failures have the clearest messages.
         result.broke_requirement = is_wrong_answer and is_requirement(item)
         result.unloadable = isinstance(error, Unloadable)
+        result.failed_line = failed_line(error.__cause__, Path(self._exercise_file)) if result.unloadable else 0
         result.missing_class = error.class_name if isinstance(error, NoClass) else ""
         self._failed_exercises.add(exercise_of(item))
         # After a scripted test has found a wrong answer, a property-based one may still explain it better. After any

@@ -13,9 +13,9 @@ import pytest
 
 from consensus_lab.grading.admission import Remedies, remedies_for
 from consensus_lab.grading.credit.signed_log import Orders
-from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.findings import NotWritten
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import DEFINED, Lesson
+from consensus_lab.grading.loading import LOADING, load_remainder
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises.common_errors import missing_rule
@@ -24,9 +24,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import in_browser, time_limit
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import MODULES, load_module
+from consensus_lab.scenarios.user_modules import load_module
 
-LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)
 NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
 NO_FILE = (
     "This stage needs your file from lesson {lesson}. Keep that lesson's folder next to this one, or copy its "
@@ -138,21 +137,18 @@ def load(path: Path) -> ModuleType:
 
 
 def load_for(exercise: str, path: Path) -> ModuleType:
-    """Import a student's file in pytest's own process, without the half-written code that this exercise doesn't need.
-
-    The module keeps the path of the file, so that a debugger finds its breakpoints.
-    """
+    """Import a student's file in pytest's own process, without the broken code that this exercise doesn't need."""
     if why_it_does_not_load(path):
-        with suppress(BadInput), time_limit(LOADING):
-            module = _load_remainder(path)
-            if hasattr(module, exercise):
+        with suppress(BadInput):
+            module, remainder = _load_remainder(path)
+            # The stages of a project have no classes of their own.
+            has_all_definitions = DEFINED.findall(remainder.text) == DEFINED.findall(read_text(path))
+            if hasattr(module, exercise) or has_all_definitions:
                 return module
     return load(path)
 
 
-@cache
-def _load_remainder(path: Path) -> ModuleType:
-    return MODULES.run_text(set_aside_broken(read_text(path)).text, path, path.parent)
+_load_remainder = cache(load_remainder)
 
 
 @cache

@@ -38,6 +38,7 @@ class Ending:
     suspect: str = ""  # the type of the error, if the grader may be at fault: see `grading.runner.control`
     is_skipped: bool = False  # whether it was not run, because an earlier test failed or ended the process
     unloadable: bool = False  # whether the submission could not be loaded
+    failed_line: int = 0  # the line of the statement at which loading has stopped, if that is known
     broke_requirement: bool = False  # whether a property-based test found a wrong answer; a report shows those first
     missing_class: str = ""  # the name of a class that the test asked for and the submission lacks
     processor_time: float = 0.0  # the seconds that the test's process had used when the test ended
@@ -119,6 +120,11 @@ class Events:
     def processor_time(self) -> float:
         """The seconds of CPU time that the process of these tests has used."""
         return max((ending.processor_time for ending in self.ended.values()), default=0.0)
+
+    @property
+    def has_failed_to_load(self) -> bool:
+        """Whether a statement of the submission has kept it from loading."""
+        return any(ending.failed_line for ending in self.ended.values())
 
     @property
     def unfinished(self) -> list[str]:

@@ -101,8 +101,9 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
     if failure is not None:
         return _failure_sheet(failure, book, width)
     sheet = Sheet().say(verdict.trouble, width, "amber")
-    for sentence in verdict.shortcomings:
-        sheet.say(sentence, width, "amber")
+    warnings = verdict.report.warnings if verdict.report else ()
+    for sentence in (*verdict.shortcomings, *warnings):
+        sheet.say(without_folder(sentence, book), width, "amber")
         sheet.lines.append([])
     if verdict.has_passed and verdict.printed:
         lines = verdict.printed.splitlines()

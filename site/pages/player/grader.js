@@ -121,7 +121,7 @@
 
     packLessons(records, student) { return this.#onFiles("packed_lessons", { records, student }).then(zipped); }
 
-    halfWritten(texts) { return this.#onFiles("half_written", { texts }); }
+    halfWritten(lessons, foreign) { return this.#inTurn((ask) => ask({ call: `${GRADING}.folders:half_written`, lessons }, { fresh: true, edited: true }), { foreign, signal: null }); }
 
     merge({ name, title, shipped, project, starts, outline }, ours, theirs) { return this.#onFiles("merged_with", { lesson: { name, title, shipped, project, starts, outline }, ours, theirs }); }
 

@@ -1,4 +1,4 @@
-"""Exports a student's work from the browser, and imports it again. None of the student's code runs here."""
+"""Exports a student's work from the browser, and imports it again. Only `half_written` runs any of it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
 from consensus_lab.work.exports import Record, files_of_record, write_files
 from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, name_of_pack, pack, pack_lessons
-from consensus_lab.work.progress import cost_of_half_written, half_written_notes
+from consensus_lab.work.progress import check_by_loading, cost_of_half_written, half_written_notes
 from consensus_lab.work.reader import read_work
 
 Json = dict[str, Any]
@@ -104,10 +104,23 @@ def _download(name: str, data: bytes) -> Json:
     return {"name": name, "bytes": b64encode(data).decode()}
 
 
-def half_written(workbook: Workbook, texts: Mapping[str, str]) -> list[str]:
-    """Return the warnings for a student who is about to hand in these files, which are given by lesson."""
-    notes = [note for lesson, text in texts.items() for note in half_written_notes(lesson, text)]
+def half_written(workbook: Workbook, lessons: Mapping[str, Json]) -> list[str]:
+    """Return the warnings for a student who is about to hand in. Each lesson has its "files" and its "shipped" text."""
+    modules = {name: workbook.lesson.read(name) for name in workbook.lesson.modules}
+    notes = []
+    for name, lesson in lessons.items():
+        found = _notes_on_loading(name, modules | lesson["files"])
+        if found and _notes_on_loading(name, modules | {ANSWERS: lesson["shipped"]}):
+            # Even the starting file fails, because this Python lacks the modules of a teacher's other lesson.
+            found = half_written_notes(name, lesson["files"][ANSWERS])
+        notes += found
     return [*notes, cost_of_half_written()] if notes else []
+
+
+def _notes_on_loading(lesson: str, texts: Mapping[str, str]) -> list[str]:
+    with tempfile.TemporaryDirectory() as folder:
+        write_files({name: text.encode(errors="replace") for name, text in texts.items()}, Path(folder))
+        return check_by_loading(lesson, Path(folder, ANSWERS)).notes
 
 
 # -- importing ---------------------------------------------------------------------------------------------------------

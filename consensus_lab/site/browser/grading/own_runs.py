@@ -8,6 +8,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -55,7 +56,7 @@ class _OwnBoard(LiveStory):
 
 def first_picture(workbook: Workbook, number: int) -> Json:
     """Return the free board that runs the exercise with this number, before anything has happened, for the player."""
-    board = own_board(workbook.runnable(), workbook.lesson.exercise(number), may_be_unwritten=True)
+    board = own_board(loadable(workbook), workbook.lesson.exercise(number), may_be_unwritten=True)
     notice = notice_of_missing_rules(workbook.lesson, workbook.text)
     return with_prints(board.perform()) | {"step": 0, "title": board.title, "notice": notice}
 
@@ -63,7 +64,7 @@ def first_picture(workbook: Workbook, number: int) -> Json:
 def board_answer(workbook: Workbook, number: int, question: Json) -> Any:
     """Answer a request of the student's free board, as `questions.answer` does for the playground."""
     # This also writes the file of the joined classes, which each request starts without.
-    board = own_board(workbook.runnable(), workbook.lesson.exercise(number), may_be_unwritten=True)
+    board = own_board(loadable(workbook), workbook.lesson.exercise(number), may_be_unwritten=True)
     figure = question["figure"]
     if question["ask"] != "open":
         if not questions.has_story(figure):  # A grading or a download has reset Python since.

@@ -14,6 +14,7 @@ from consensus_lab.grading.exercise_text import (
     with_needs_of,
 )
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
@@ -62,7 +63,8 @@ def replayed(workbook: Workbook, step: str, rendition: Rendition | None = None) 
     """
     lesson = workbook.lesson
     try:
-        run = replay(lesson, steps_of(lesson).named(step), workbook.exercise)
+        named = steps_of(lesson).named(step)
+        run = replay(lesson, named, loadable(workbook, named.exercise).exercise)
     except Unrepeatable as error:
         return {"note": str(error)}
     if run is None:

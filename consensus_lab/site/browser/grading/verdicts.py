@@ -19,6 +19,7 @@ from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, WID
 from consensus_lab.board.svg.export import Rendition
 from consensus_lab.grading.credit.signed_log import SignedLog, signed_events
 from consensus_lab.grading.grade import grade
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.reports import Result
 from consensus_lab.grading.runner.child_process import Running, lab_options
@@ -179,6 +180,7 @@ def _failed_run(result: Result, traces: dict[str, str]) -> Json | None:
 
 def drawn(workbook: Workbook, trace: str, step: int, rendition: Rendition | None = None) -> Json:
     """Play a trace with the student's own classes, for the site's player."""
+    loadable(workbook)  # If the tests have run a copy without broken code, the trace refers to that copy.
     file = workbook.traces / "failure.trace"
     file.write_text(trace, encoding="utf-8")
     performance = recorded_scenario(file).perform()

@@ -3,7 +3,6 @@
   "use strict";
 
   const { make, button, fill, dialog } = lab.lesson;
-  const MAIN = "exercise.py";
 
   /** @typedef {{name: string, blob: Blob}} Pack */
   /** @typedef {{work: any, engine: {grader: any}}} Place a lesson's workbench, or the desk of its steps */
@@ -16,19 +15,37 @@
   }
 
   /**
+   * Lets Python load each lesson as the teacher's grader will, and promises a warning of each part that fails.
+   * @param {Place} place @param {Record<string, any>} records
+   * @returns {Promise<string[]>}
+   */
+  async function warningsOn({ work, engine }, records) {
+    /** @type {Record<string, object>} */
+    const lessons = {};
+    for (const [name, { files }] of Object.entries(records)) {
+      const { shipped = "" } = await lab.fetchStory(name, `work/${name}.js`).catch(() => ({}));
+      lessons[name] = { files, shipped };
+    }
+    try {
+      return await engine.grader.halfWritten(lessons, Boolean(work.linked));
+    } catch (error) {
+      return [lab.tr("Your files could not be checked: {reason}", { reason: /** @type {Error} */ (error).message })];
+    }
+  }
+
+  /**
    * The parts of a dialog that ask for the student's name, warn of half-written code, and download a pack.
    * @param {Place} place
-   * @param {Record<string, string>} texts the exercise.py of each lesson in the pack
+   * @param {Record<string, any>} records those of the lessons in the pack
    * @param {(student: string) => Promise<Pack>} pack
    */
-  function form({ work, engine }, texts, pack) {
+  function form({ work, engine }, records, pack) {
     const known = [work.record, ...Object.values(lab.storage.all())].find((record) => record.student);
     const name = make("input", { autocomplete: "name", maxlength: 100, value: known?.student });
     const warnings = make("div.work-unfinished", { role: "alert" });
     const said = make("p.work-said", { role: "status" });
     const advice = make("p.work-aside", lab.tr("Send the downloaded file to your teacher. If your browser unzips it, as Safari does, compress that folder and hand in the new zip."));
-    // If Python cannot start, the button says so.
-    const checking = engine.grader.halfWritten(texts).catch(() => []).then((/** @type {string[]} */ notes) => {
+    const checking = warningsOn({ work, engine }, records).then((notes) => {
       fill(warnings, notes.map((note) => make("p.work-bad", note)));
       return notes.length > 0;
     });
@@ -63,7 +80,7 @@
   function formForLesson(bench) {
     const { lesson, files, engine } = bench;
     const passed = lesson.exercises.filter((/** @type {any} */ each) => bench.markOf(each) === "passed").map((/** @type {any} */ each) => each.name);
-    return form(bench, { [lesson.name]: files[MAIN] }, (student) => engine.grader.pack(files, { student, passed, marks: bench.work.record.marks }));
+    return form(bench, { [lesson.name]: bench.work.record }, (student) => engine.grader.pack(files, { student, passed, marks: bench.work.record.marks }));
   }
 
   /**
@@ -95,9 +112,8 @@
     if (Object.keys(records).length === 0) return dialog(title, make("p", lab.tr("You have not written anything in this browser yet.")));
     const list = make("ul.work-counts");
     void countsOf(records).then((counts) => fill(list, counts.map((count) => make("li", count))));
-    const texts = Object.fromEntries(Object.entries(records).map(([name, record]) => [name, record.files[MAIN]]));
     const about = make("p", lab.tr("This one file has your work on all lessons. Your teacher grades the parts that were assigned, including any answers that you have not tested."));
-    return dialog(title, about, list, form(place, texts, (student) => place.engine.grader.packLessons(records, student)));
+    return dialog(title, about, list, form(place, records, (student) => place.engine.grader.packLessons(records, student)));
   }
 
   lab.lesson.handingIn = { formForLesson, offerAll };
