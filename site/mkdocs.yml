@@ -87,6 +87,7 @@ extra:
       - player/lesson/parts.js
       - player/lesson/work.js
       - player/lesson/marks.js
+      - player/lesson/ancestry.js
       - player/lesson/files.js
       - player/lesson/handing-in.js
       - player/lesson/importing.js

@@ -162,6 +162,7 @@ class Workbook:
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
     #   shortcomings by exercise: the notes with which it passed when it was last graded (see `grading.for_a_note`)
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
+    #   ancestors    the checksums of the copies that this one was continued from (see `work.ancestry`)
     #
     # A file that a newer version has written is left as it is, and so is one that cannot be replaced. If the file is
     # damaged, its valid entries still count, and a copy is kept when it is replaced.
@@ -744,6 +745,8 @@ def _is_valid_entry(name: str, value: object) -> bool:
             return isinstance(value, dict) and all(isinstance(points, int | float) for points in value.values())
         case "hints" | "reached":
             return _is_dict_of_counts(value)
+        case "ancestors":
+            return isinstance(value, list) and all(_is_dict_of_counts(checksums) for checksums in value)
         case "judged":
             return isinstance(value, dict) and all(_is_dict_of_counts(counts) for counts in value.values())
         case "versions" | "failed":

@@ -5,6 +5,7 @@
 - `archives`, `packs` and `exports` know the formats: any zip, the file to hand in, and the site's export.
 - `folders` finds a lesson's folder by the lesson's name, and `opening` turns a command's argument into a workbook.
 - `merging`, `moving_answers` and `taking` bring answers from one copy into another, and `unpacking` from an archive.
+- `ancestry` records which copies a copy was continued from.
 - `assignments` grades the main steps of some units, across their lessons.
 - `progress` says in words how far a file is, and `unit_progress` how far a unit is.
 

@@ -12,6 +12,7 @@ from consensus_lab.grading import workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.work.ancestry import Fingerprint
 from consensus_lab.work.archives import EXPORT_FORMAT
 from consensus_lab.work.packs import ANSWERS, LESSON, MODULE, PROGRESS, Files
 
@@ -83,12 +84,20 @@ def files_of_record(lesson: str, record: Record) -> Files:
         "versions": {name: marks[name]["version"] for name in passed},
         "points": {name: earned for name, earned in points.items() if isinstance(earned, int | float)},
         "failed": {name: mark["version"] for name, mark in marks.items() if name not in passed},
+        "ancestors": ancestors_in(record),
         "shortcomings": _shortcomings_in(marks),
         "hints": {name: count for name, count in hints.items() if isinstance(count, int)}
         if isinstance(hints, dict)
         else {},
     }
     return files | {PROGRESS: json.dumps(progress).encode()}
+
+
+def ancestors_in(record: Record) -> list[Fingerprint]:
+    """A record of an earlier release has none, and damaged ones are left out."""
+    stored = record.get("ancestors")
+    candidates = [each for each in stored if isinstance(each, dict)] if isinstance(stored, list) else []
+    return [each for each in candidates if all(isinstance(checksum, int) for checksum in each.values())]
 
 
 def _shortcomings_in(marks: Mapping[str, Record]) -> dict[str, list[str]]:

@@ -58,17 +58,30 @@ def _used_imports(statements: list[ast.stmt]) -> set[str]:
     return imports
 
 
-def is_tested_alike(lesson: Lesson, exercise: str, one: Texts, other: Texts) -> bool:
+def is_tested_alike(lesson: Lesson, exercise: str, one: Texts, other: Texts, *, may_add: bool = False) -> bool:
     """Whether the tests of an exercise run the same code in both versions, so that a verdict on one holds for both.
 
-    Unlike a stored checksum, this allows for a helper that a merge has put in another place in the file.
+    Unlike a stored checksum, this allows for a helper that a merge has put in another place in the file. With
+    `may_add`, the `other` version may also have added to a module, so a verdict is only likely to hold.
     """
     if one == other or lesson.is_project:
         return one == other
     for name in (exercise, *lesson.needed_by_tests(exercise)):
         # Without any exercises to set apart, the class itself is among the helpers, but without its comments.
         first, second = (code_of(files, name, exercises=()) for files in (one, other))
-        if (first.helpers, first.modules) != (second.helpers, second.modules):
+        has_same_modules = _only_adds(first.modules, second.modules) if may_add else first.modules == second.modules
+        if first.helpers != second.helpers or not has_same_modules:
+            return False
+    return True
+
+
+def _only_adds(old_modules: Texts, new_modules: Texts) -> bool:
+    """Whether each old module still defines its names as it did, and has nothing half-written."""
+    for file, old_text in old_modules.items():
+        new_text = new_modules.get(file, "")
+        names = {name for node in _statements_of(old_text) for name in defined_names(node)}
+        old, new = (definitions_of(ast.Module(_statements_of(text), []), names) for text in (old_text, new_text))
+        if set_aside_broken(new_text).flaws or ast.unparse(old) != ast.unparse(new):
             return False
     return True
 

@@ -25,6 +25,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
 from consensus_lab.scenarios.user_files import MOST_CHARACTERS, decoded, read_text, read_whole
+from consensus_lab.work.ancestry import Fingerprint, fingerprint, with_ancestors
 from consensus_lab.work.archives import ABOUT, MOST_OF_A_STUDENT
 
 FORMAT = "consensus-lab-pack"
@@ -81,9 +82,18 @@ def answers_in(book: Workbook) -> Files:
 
 
 def files_of(book: Workbook) -> Files:
-    """The answers and the stored progress. Raises BadInput."""
+    """The answers and the stored progress. The folder remembers that it has given this copy away. Raises BadInput."""
+    if book.started and book.exercise.name == ANSWERS:  # Any other file has no stored progress of its own.
+        book.remember(ancestors=ancestors_of_a_copy(book))
     progress = {name: entry for name, entry in book.progress.items() if name != "differences"}
     return answers_in(book) | ({PROGRESS: json.dumps(progress).encode()} if progress else {})
+
+
+def ancestors_of_a_copy(book: Workbook) -> list[Fingerprint]:
+    """What any copy of this work continues: its own ancestors, and its present files. Raises BadInput."""
+    paths = companions(book.lesson, book.exercise) | {ANSWERS: book.exercise}
+    present = fingerprint({name: read_text(path, "replace") for name, path in paths.items()})
+    return with_ancestors(book.progress.get("ancestors", ()), present)
 
 
 def _zipped(files: Files, student: str, about: Mapping[str, object]) -> bytes:

@@ -33,7 +33,8 @@ def take_answers(ours: Workbook, theirs: Workbook, other_lessons: Iterable[str])
     for name in other_lessons:  # A copy of another lesson's file would hide later work on that lesson.
         their_paths.pop(handed_in_as(name), None)
     their_texts = {name: read_text(file) for name, file in their_paths.items()}
-    result = merged(lesson, steps_or_none(lesson), Copy.of(ours), replace(Copy.of(theirs), files=their_texts))
+    our_copy = Copy.of(ours)
+    result = merged(lesson, steps_or_none(lesson), our_copy, replace(Copy.of(theirs), files=their_texts))
 
     def our_path(name: str) -> Path:
         return ours.exercise if name == ANSWERS else ours.exercise.with_name(name)
@@ -50,13 +51,18 @@ def take_answers(ours: Workbook, theirs: Workbook, other_lessons: Iterable[str])
     old_texts = {name: read_text(our_path(name)) for name in result.files if our_path(name).is_file()}
     changed = [name for name, text in result.files.items() if old_texts.get(name) != text]
     overwritten = [name for name in changed if old_texts.get(name) not in (None, lesson.read(ANSWERS))]
-    our_backups = [_keep(ours, our_path(name), our_path(name)) for name in overwritten]
+    deleted = [name for name in our_copy.files if name not in result.files]
+    our_backups = [_keep(ours, our_path(name), our_path(name)) for name in (*overwritten, *deleted)]
     for name in changed:
         if result.files[name] == their_texts[name]:  # A project's verdicts hold only for the very same bytes.
             with writing(our_path(name)):
                 write_whole(our_path(name), their_paths[name].read_bytes())
         else:
             ours.write(result.files[name])
+    for name in deleted:
+        with writing(our_path(name)):
+            our_path(name).unlink()
+    ours.remember(ancestors=result.ancestors)
 
     places = [tr(", ").join(map(str, backups)) for backups in (our_backups, their_backups)]
     notes = list(result.sentences(lesson, str(ours.exercise), *places))
@@ -109,3 +115,21 @@ def take_progress(ours: Workbook, theirs: Workbook) -> None:
         failed=our_failures | {name: versions[name] for name in failed},
         hints=theirs.progress.get("hints", {}) | progress.get("hints", {}),
     )
+    if ours.lesson.is_project and our_files[ANSWERS] == their_files[ANSWERS]:
+        _take_place_in_project(ours, theirs)
+
+
+def _take_place_in_project(ours: Workbook, theirs: Workbook) -> None:
+    """Go on at their stage and part, although their last edit has ended the verdicts that led there."""
+    reached = ours.reached()
+    for stage, count in theirs.reached().items():
+        reached[stage] = max(count, reached.get(stage, 0))
+    verdicts = ours.verdicts
+    # These keep their old checksums, so they count as untested, and not as passed.
+    earlier_passes = {
+        stage: version
+        for stage, version in theirs.progress.get("versions", {}).items()
+        if stage in theirs.once_passed and verdicts.get(stage) == "untested"
+    }
+    versions = ours.progress.get("versions", {}) | earlier_passes
+    ours.remember(reached=reached, passed=sorted(ours.once_passed.union(earlier_passes)), versions=versions)

@@ -123,7 +123,7 @@ def test_packing_names_what_the_grader_cannot_run(words):
     book.write(sound + "\nimport no_such_module\n")
     shown = invoke("learn", "pack", *words, "Ada").output
     assert "no_such_module" in shown
-    assert "have passed" not in shown
+    assert "ready to hand in" not in shown
 
 
 # -- what is refused -------------------------------------------------------------------------------------------------

@@ -7,6 +7,7 @@ submission has no such folders. There the file lies beside exercise.py under any
 from __future__ import annotations
 
 from contextlib import suppress
+from fnmatch import fnmatchcase
 from pathlib import Path
 
 from consensus_lab.grading.lessons import PATH, Lesson, is_secret, recognized
@@ -19,6 +20,10 @@ from consensus_lab.scenarios.user_files import read_text
 def handed_in_as(lesson: str) -> str:
     """Return the name that the file of a used lesson gets when a project is packed for handing in."""
     return f"lesson_{lesson}.py"
+
+
+def is_of_used_lesson(file_name: str) -> bool:
+    return fnmatchcase(file_name, handed_in_as("*"))
 
 
 def used_file(exercise: Path, lesson: str) -> Path | None:

@@ -115,9 +115,9 @@
 
     fillIn(text, earlier) { return this.#onFiles("filled", { files: { "exercise.py": text }, earlier }); }
 
-    folder(files, { passed = [], hints = {}, versions = {}, shortcomings = {} } = {}) { return this.#onFiles("folder", { files, passed, hints, versions, shortcomings }).then(zipped); }
+    folder(files, { passed = [], hints = {}, versions = {}, shortcomings = {}, ancestors = [] } = {}) { return this.#onFiles("folder", { files, passed, hints, versions, shortcomings, ancestors }).then(zipped); }
 
-    pack(files, { student, passed = [], marks = {} }) { return this.#onFiles("packed", { files, student, passed, marks }).then(zipped); }
+    pack(files, { student, passed = [], marks = {}, ancestors = [] }) { return this.#onFiles("packed", { files, student, passed, marks, ancestors }).then(zipped); }
 
     packLessons(records, student) { return this.#onFiles("packed_lessons", { records, student }).then(zipped); }
 

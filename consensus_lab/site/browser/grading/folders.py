@@ -21,10 +21,11 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_text
 from consensus_lab.site.browser.grading.importing import merged_record
 from consensus_lab.steps.earlier_work import EarlierFile, filler_of
+from consensus_lab.work.ancestry import Fingerprint
 from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
 from consensus_lab.work.exports import Record, files_of_record, write_files
-from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, name_of_pack, pack, pack_lessons
+from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, ancestors_of_a_copy, name_of_pack, pack, pack_lessons
 from consensus_lab.work.progress import check_by_loading, cost_of_half_written, half_written_notes
 from consensus_lab.work.reader import read_work
 
@@ -67,6 +68,7 @@ def folder(
     hints: dict[str, int],
     versions: dict[str, str],
     shortcomings: dict[str, list[str]] | None = None,
+    ancestors: Sequence[Fingerprint] = (),
 ) -> Json:
     """Return a zip of the student's folder for download, with the progress that the page has stored.
 
@@ -75,6 +77,7 @@ def folder(
     """
     versions = workbook.versions | versions
     workbook.remember(passed=list(passed), hints=hints, versions=versions, shortcomings=shortcomings or {})
+    workbook.remember(ancestors=ancestors)
     student_folder = workbook.exercise.parent
     buffer = io.BytesIO()
     with zipfile.ZipFile(buffer, "w", zipfile.ZIP_DEFLATED) as archive:
@@ -84,11 +87,17 @@ def folder(
     return {"name": f"{workbook.lesson.name}.zip", "bytes": b64encode(buffer.getvalue()).decode()}
 
 
-def packed(workbook: Workbook, student: str, passed: Sequence[str], marks: Json | None = None) -> Json:
+def packed(
+    workbook: Workbook,
+    student: str,
+    passed: Sequence[str],
+    marks: Json | None = None,
+    ancestors: Sequence[Fingerprint] = (),
+) -> Json:
     """Return the name and the bytes (in base64) of the zip file that hands in this lesson, which is called a pack."""
     if marks:
         write_files(files_of_record(workbook.lesson.name, {"files": {}, "marks": marks}), workbook.exercise.parent)
-    workbook.remember(passed=list(passed))
+    workbook.remember(passed=list(passed), ancestors=ancestors)
     return _download(name_of_pack(student, workbook.lesson.name), pack(workbook, student))
 
 
@@ -139,7 +148,8 @@ def opened(workbook: Workbook, chosen: dict[str, str]) -> Json:
         # ANSWERS is the name exercise.py. Its companions are the student's other modules that it uses.
         files = {ANSWERS: uploaded.exercise} | companions(workbook.lesson, uploaded.exercise)
         texts = {name: _read_text(file) for name, file in files.items()}
-        return {"files": texts, "passed": sorted(uploaded.passed), "hints": uploaded.progress.get("hints", {})}
+        progress = {"passed": sorted(uploaded.passed), "hints": uploaded.progress.get("hints", {})}
+        return {"files": texts, "ancestors": ancestors_of_a_copy(uploaded), **progress}
 
 
 def unpacked(workbook: Workbook, chosen: dict[str, str]) -> Json:

@@ -12,7 +12,7 @@ from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.files import Step
-from consensus_lab.work.exports import write_files
+from consensus_lab.work.exports import ancestors_in, write_files
 from consensus_lab.work.merging import Copy, Verdict, merged
 from consensus_lab.work.moving_answers import Texts, is_tested_alike
 from consensus_lab.work.packs import ANSWERS
@@ -46,8 +46,8 @@ class DescribedLesson(Lesson):
 def merged_record(facts: Json, ours: Json, theirs: Json) -> Json:
     """Return the merged files, the marks of either side that hold for them, the hints, and what to tell the student.
 
-    A side from a browser has its "files", its current "marks", and "oncePassed". One from a zip has its "files", and
-    the bytes of its "folder", which include the terminal's progress.
+    A side from a browser has its "files", its current "marks", "oncePassed", "lastFailed" and "ancestors". One from a
+    zip has its "files", and the bytes of its "folder", which include the terminal's progress.
     """
     with tempfile.TemporaryDirectory() as temporary:
         root = Path(temporary)
@@ -68,29 +68,33 @@ def merged_record(facts: Json, ours: Json, theirs: Json) -> Json:
                     marks[name] = mark if lesson.is_project else mark | {"version": versions[name]}
         place = tr("its Earlier versions")
         notes = list(result.sentences(lesson, facts["title"], place, place))
-    return {"files": result.files, "marks": marks, "hints": theirs.get("hints", {}), "notes": notes}
+    hints = theirs.get("hints", {})
+    return {"files": result.files, "marks": marks, "hints": hints, "ancestors": result.ancestors, "notes": notes}
 
 
 def _side_of(book: Workbook, files: Texts) -> Json:
     """Describe a lesson's folder as the browser would."""
+    copy = Copy.of(book)
     versions = book.versions
     shortcomings = book.shortcomings
     marks: Json = {}
-    for name, (passed, points) in Copy.of(book).verdicts.items():
+    for name, (passed, points) in copy.verdicts.items():
         marks[name] = {"passed": passed, "written": not passed, "earned": points or 0, "version": versions[name]}
         if points is None:
             marks[name]["partial"] = True
         if name in shortcomings:
             marks[name]["shortcomings"] = list(shortcomings[name])
     own_files = {name: text for name, text in files.items() if name not in book.lesson.modules}
-    return {"files": own_files, "marks": marks, "oncePassed": book.once_passed, "hints": book.progress.get("hints", {})}
+    history = {"oncePassed": copy.once_passed, "lastFailed": copy.last_failed, "ancestors": copy.ancestors}
+    return {"files": own_files, "marks": marks, "hints": book.progress.get("hints", {}), **history}
 
 
 def _copy_of(side: Json) -> Copy:
     verdicts = {}
     for name, mark in side["marks"].items():
         verdicts[name] = Verdict(mark["passed"], None if mark.get("partial") else mark["earned"])
-    return Copy(side["files"], verdicts, frozenset(side["oncePassed"]))
+    last_failed = frozenset(side.get("lastFailed", ()))
+    return Copy(side["files"], verdicts, frozenset(side["oncePassed"]), last_failed, ancestors_in(side))
 
 
 def _versions_of(lesson: Lesson, files: Texts, scratch: Path) -> dict[str, str]:

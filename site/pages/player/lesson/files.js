@@ -29,6 +29,7 @@
 
   function offerDownload(bench) {
     const { work, engine } = bench, { handingIn } = lab.lesson;
+    work.change(lab.lesson.ancestry.note);
     const passed = bench.lesson.exercises.filter((each) => bench.markOf(each) === "passed").map((each) => each.name);
     const versions = Object.fromEntries(passed.map((each) => [each, work.record.marks[each].version])); // they also cover the helpers of a class
     const shortcomings = Object.fromEntries(passed.map((each) => [each, work.record.marks[each].shortcomings ?? []]));
@@ -36,17 +37,17 @@
       make("h3", lab.tr("To hand in")), handingIn.formForLesson(bench),
       !work.linked && make("p", lab.tr("That file has only this lesson."), " ", button("work-pack-all.work-plain", lab.tr("Hand in all lessons"), doing(() => handingIn.offerAll(bench)))),
       make("h3", lab.tr("To keep, or to continue in a terminal")), make("p", lab.tr("The folder contains your code, your progress, the handout and the tests. Use Open to load it again.")),
-      make("div.work-row", button("work-folder.work-plain", lab.tr("Download the folder as a zip"), doing(async () => save(await engine.grader.folder(bench.files, { passed, versions, shortcomings, hints: work.record.hints })))),
+      make("div.work-row", button("work-folder.work-plain", lab.tr("Download the folder as a zip"), doing(async () => save(await engine.grader.folder(bench.files, { passed, versions, shortcomings, hints: work.record.hints, ancestors: work.record.ancestors })))),
         button("work-single.work-quiet", lab.tr("Only {file}", { file: bench.file }), doing(() => save({ name: bench.file, blob: work.files[bench.file] }))))]);
   }
 
   function offerOpen(bench) {
     async function take(chosen) {
-      const { files, hints } = await bench.engine.grader.open(chosen), used = bench.files;
+      const { files, hints, ancestors } = await bench.engine.grader.open(chosen), used = bench.files;
       // A copy of another lesson's file would hide later work on that lesson.
       for (const name of Object.keys(files)) if (!(name in bench.work.files) && files[name] === used[name]) delete files[name];
       bench.work.replace(files, "open");
-      bench.work.change((record) => { record.hints = { ...hints, ...record.hints }; });
+      bench.work.change((record) => { record.hints = { ...hints, ...record.hints }; record.ancestors = ancestors; });
       bench.tell(lab.tr("The file is open, and your previous code has been kept. Press Grade all to see its points."), bench.versionsButton());
       await addAbsent(bench, []);
     }
@@ -56,6 +57,7 @@
   }
 
   function exportAll({ work }, name = `${FORMAT}.json`) {
+    lab.lesson.ancestry.noteAll(work);
     const all = { format: FORMAT, version: lab.storage.VERSION, lessons: { ...lab.storage.all(), [work.name]: work.record }, pages: [...lab.course.done()], last: lab.course.lastWork() };
     save({ name, blob: JSON.stringify(all) });
   }

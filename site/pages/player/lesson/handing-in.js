@@ -80,7 +80,8 @@
   function formForLesson(bench) {
     const { lesson, files, engine } = bench;
     const passed = lesson.exercises.filter((/** @type {any} */ each) => bench.markOf(each) === "passed").map((/** @type {any} */ each) => each.name);
-    return form(bench, { [lesson.name]: bench.work.record }, (student) => engine.grader.pack(files, { student, passed, marks: bench.work.record.marks }));
+    const { marks, ancestors } = bench.work.record;
+    return form(bench, { [lesson.name]: bench.work.record }, (student) => engine.grader.pack(files, { student, passed, marks, ancestors }));
   }
 
   /**
@@ -107,6 +108,7 @@
 
   /** Offers one file with all lessons, whichever of them the teacher has assigned. @param {Place} place */
   function offerAll(place) {
+    lab.lesson.ancestry.noteAll(place.work);
     const records = begunLessons(place.work);
     const title = lab.tr("Hand in");
     if (Object.keys(records).length === 0) return dialog(title, make("p", lab.tr("You have not written anything in this browser yet.")));

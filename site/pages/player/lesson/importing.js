@@ -34,7 +34,9 @@
     const names = Object.keys(record.marks);
     const current = names.filter((name) => lab.passes.isCurrent(record, name));
     const marks = Object.fromEntries(current.map((name) => [name, record.marks[name]]));
-    return { files: record.files, marks, oncePassed: names.filter((name) => record.marks[name].passed) };
+    const oncePassed = names.filter((name) => record.marks[name].passed);
+    const lastFailed = names.filter((name) => !record.marks[name].passed);
+    return { files: record.files, marks, oncePassed, lastFailed, ancestors: record.ancestors };
   }
 
   /** Takes what an export has besides its answers. @param {any} record @param {any} theirs */
@@ -48,13 +50,14 @@
   }
 
   /** @param {any} lesson @param {any} record @param {any} merged @param {Record<string, string>} theirFiles */
-  function takeMerged(lesson, record, { files, marks, hints }, theirFiles) {
+  function takeMerged(lesson, record, { files, marks, hints, ancestors }, theirFiles) {
     if (!same(theirFiles, files)) keep(record, { files: theirFiles, why: "imported" });
     if (!same(record.files, files)) {
       if (hasWriting(record)) keep(record, { files: record.files, why: "import" });
       record.files = files;
     }
     record.hints = { ...hints, ...record.hints };
+    record.ancestors = ancestors;
     if (lesson.uses.length > 0) record.uses = lesson.uses;
     for (const { name, extra } of lesson.exercises) {
       // Python has not seen the other lessons on which a project builds, so it can't vouch for a mark from the terminal there.
@@ -76,8 +79,9 @@
     work.change(); // This takes up what is stored.
     if (isRecord && !hasWriting(theirs)) return [];
     if (isRecord && !hasWriting(work.record)) {
-      const { files, edition, known, marks, uses } = theirs;
-      work.change((/** @type {any} */ record) => Object.assign(record, { files, edition, known, marks, uses }));
+      const { files, edition, known, marks, uses, ancestors } = theirs;
+      work.change((/** @type {any} */ record) => Object.assign(record, { files, edition, known, marks, uses, ancestors }));
+      work.change(lab.lesson.ancestry.note); // The export of an earlier release does not list itself.
       return [];
     }
     // Python takes a moment. If another tab has written meanwhile, it is asked again.
@@ -122,7 +126,7 @@
     const take = async (/** @type {File[]} */ [file]) => tell(await importFile(file, grader));
     offer(lab.tr("Import progress"), (/** @type {any} */ doing) => [
       make("p", lab.tr("Choose a file from Export all progress, or a zip that you have made to hand in, here or with learn pack.")),
-      make("p", lab.tr("If you have answered an exercise in both places, the better answer stays, and the other is kept under Earlier versions.")),
+      make("p", lab.tr("Work that continues yours is taken whole. If you have edited in both places, the better answer stays, and the other is kept under Earlier versions.")),
       make("p.work-aside", lab.tr("Comparing answers starts Python, which may take a minute. Stay on this page until you see the result.")),
       picker("work-primary", lab.tr("Choose a file"), { accept: ".json,.zip" }, doing, take),
     ]);
