@@ -11,8 +11,9 @@ import unicodedata
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import cached_property
-from itertools import product
+from itertools import combinations, pairwise, product
 from pathlib import Path
+from typing import NamedTuple
 
 from consensus_lab.classroom import Row
 from consensus_lab.classroom.cells import letters
@@ -38,6 +39,9 @@ UNSPACED_NAME = re.compile("[ぁ-ヿ㐀-鿿가-힣]")
 """Finds a Chinese, Japanese or Korean character. Such names have no space between their halves."""
 SEVERAL_CELLS = re.compile(r"[;|，；、｜]|[,\s]\S+@|,\s*\d|^\d+$")
 """Finds a separator, an email address or a number in a name, which probably come from other columns."""
+LEADING_ZEROS = re.compile(r"(?<!\d)0+(?=\d)")
+WORD = re.compile(r"\d+|[^\W\d_]+")
+MOST_WORDS_OF_A_NAME = 8
 
 # Messages for the teacher. The last four say why a submission fits no student.
 LOST_DIGITS = (
@@ -90,15 +94,25 @@ class Student:
             spellings |= {name + student_id, student_id + name}
         return spellings - {""}
 
+    @cached_property
+    def unpadded_spellings(self) -> set[str]:
+        """Those with a numeric ID, but without its leading zeros, which a spreadsheet drops."""
+        with_id = [spelling for spelling in self.spellings if self.id.isdecimal() and self.id in spelling]
+        return {LEADING_ZEROS.sub("", spelling) for spelling in with_id}
+
+    @property
+    def label(self) -> str:
+        """A name for a row of marks, which tells namesakes apart."""
+        words = dict.fromkeys([self.id or self.login, self.name])
+        return re.sub(r"[()/\\]", "", " ".join(words)).strip()  # These signs have a meaning in the name of a row.
+
     def is_called(self, name: str, number: str) -> bool:
-        """Whether a submission belongs to this student. Its file has this `name`, and perhaps a `number`.
+        """Whether a submission belongs to this student. Its file has this `name` and `number`.
 
         For example, Moodle's file "Ada Lovelace_17_..." has the name "Ada Lovelace" and the number "17". A matching
         number alone proves nothing, because Moodle also numbers groups. But a different number rules the student out,
         and with a matching number a looser match of the name is enough.
         """
-        if not number:
-            return letters(name) in self.spellings
         if not self.account:  # The class list has no such number to compare with.
             return letters(name) in self.names
         if number != self.account:
@@ -322,7 +336,57 @@ def name_and_number(student: str) -> tuple[str, str]:
 def students_called(label: str, students: Sequence[Student]) -> list[Student]:
     """The students whom the name of a file, or the name in a pack, may mean."""
     spelling = letters(label)
-    return [student for student in students if spelling in student.spellings]
+    exact = [student for student in students if spelling in student.spellings]
+    unpadded = LEADING_ZEROS.sub("", spelling)
+    return exact or [student for student in students if unpadded in student.unpadded_spellings]
+
+
+class Mention(NamedTuple):
+    """A student whom a longer file name includes, such as HW_1_2027001_Ada."""
+
+    student: Student
+    has_name: bool
+    has_id: bool  # or a login with a digit
+
+
+def mention_in(file_name: str, students: Sequence[Student]) -> Mention | None:
+    """Find the student in a file name that has other words, too. None unless all that it says fits exactly one."""
+    words = WORD.findall(unicodedata.normalize("NFC", file_name))
+    phrases: dict[range, list[Student]] = {}  # by the positions of their words
+    for start, end in combinations(range(len(words) + 1), 2):
+        phrase = "".join(words[start:end])
+        is_small_number = phrase.isdecimal() and len(phrase) < 3  # such as the number of the homework
+        joins_numbers = any(one.isdecimal() and other.isdecimal() for one, other in pairwise(words[start:end]))
+        if end - start <= MOST_WORDS_OF_A_NAME and not is_small_number and not joins_numbers:
+            phrases[range(start, end)] = students_called(phrase, students)
+    found = [span for span in phrases if phrases[span]]
+    # "Ada Li" must not also count as a mention of a student who is just called Li.
+    longest = [span for span in found if not any(set(span) < set(other) for other in found)]
+    fitting = [student for student in students if longest and all(student in phrases[span] for span in longest)]
+    if len(fitting) != 1:
+        return None
+    student = fitting[0]
+    spellings = {letters("".join(words[span.start : span.stop])) for span in found if student in phrases[span]}
+    has_id = any(not spelling.isalpha() for spelling in spellings - student.names)
+    return Mention(student, has_name=bool(spellings & student.names), has_id=has_id)
+
+
+def candidates_for(label: str, students: Sequence[Student]) -> list[Student]:
+    """The students whom the name of a row may mean, such as ``Ada (17)`` or ``2027001``."""
+    name, number = name_and_number(label)
+    if number:
+        return [student for student in students if student.is_called(name, number)]
+    return students_called(name, students)
+
+
+def owners_of(label: str, students: Sequence[Student]) -> list[Student]:
+    """The one student of a row with this name, or else the members of its group. Empty if that is not clear."""
+    candidates = candidates_for(label, students)
+    if candidates:
+        return candidates if len(candidates) == 1 else []
+    name, number = name_and_number(label)
+    members = [student for student in students if student.is_in_group(name, number)]
+    return members if len({member.group for member in members}) == 1 else []
 
 
 def identify(rows: list[Row], students: list[Student]) -> list[Row]:
@@ -336,31 +400,22 @@ def identify(rows: list[Row], students: list[Student]) -> list[Row]:
     - "undecided_for", with a student's name, if it is one of several rows that compete for that student;
     - "unmatched", with a likely reason, if it fits nobody.
     """
-    rows_by_position: list[list[Row]] = [[] for _ in students]  # for each student, the rows that may be theirs
+    rows_by_student: dict[Student, list[Row]] = {student: [] for student in students}  # those that may be theirs
     for row in rows:
-        name, number = name_and_number(row["student"])
-        matches = [position for position, student in enumerate(students) if student.is_called(name, number)]
-        if len(matches) == 1:
-            rows_by_position[matches[0]].append(row)
-            continue
-        if matches:
-            row["unmatched"] = tr(NAMESAKES)
-            continue  # A row that fits several students is given to none of them.
-
-        # No student has this name, so it may be a group's.
-        members = [position for position, student in enumerate(students) if student.is_in_group(name, number)]
-        matching_groups = {students[position].group for position in members}
-        if len(matching_groups) == 1:
-            row["members"] = []  # `_assign` fills this list
-            for position in members:
-                rows_by_position[position].append(row)
-        else:
-            reason = _why_nobody_matches(name, number, students)
+        candidates = candidates_for(row["student"], students)
+        owners = owners_of(row["student"], students)
+        for student in set(owners):
+            rows_by_student[student].append(row)
+        if owners and not candidates:
+            row["members"] = []  # The row is a group's, and `_assign` fills this list.
+        elif not owners:
+            reason = tr(NAMESAKES) if candidates else _why_nobody_matches(*name_and_number(row["student"]), students)
             if reason:
                 row["unmatched"] = reason
 
     students_without_result = []
-    for student, candidate_rows in zip(students, rows_by_position, strict=True):
+    for student in students:
+        candidate_rows = rows_by_student[student]
         has_result = _assign(candidate_rows, student)
         if not has_result:
             absentee = student.facts | {"student": student.name}

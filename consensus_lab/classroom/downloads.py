@@ -1,6 +1,10 @@
 """Sorts a download from Moodle or Canvas into a folder for each uploader.
 
 "Download all submissions" gives one zip file, in which the name of each file includes the name of its student.
+
+**Canvas's plain pattern is only a guess,** because a name that a teacher prescribes fits it too: HW_1_2027001_Ada.zip
+looks like an upload by the user "HW". The guess is dropped if that uploader is no student or group of the class list,
+and the rest of the file's name has a listed student. `classroom.ownership` weighs the other evidence.
 """
 
 from __future__ import annotations
@@ -8,9 +12,13 @@ from __future__ import annotations
 import re
 import shutil
 import zipfile
+from collections.abc import Sequence
 from contextlib import suppress
+from dataclasses import dataclass, field
+from itertools import count
 from pathlib import Path
 
+from consensus_lab.classroom.class_list import Student, mention_in, owners_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.archives import (
@@ -39,6 +47,7 @@ CANVAS_NAMES = (
     rf"(?P<name>.*?)_(?P<late>(?i:late_))?(?P<number>\d+)_{CANVAS_ENDING}",
 )
 DOWNLOAD_NAMES = [re.compile(pattern) for pattern in (MOODLE_NAME, *CANVAS_NAMES)]
+PLAIN_CANVAS_NAME = DOWNLOAD_NAMES[-1]
 MAX_NAME_LENGTH = 500
 """A longer name is not matched against these patterns, which could take very long on it."""
 
@@ -47,26 +56,107 @@ MOST_OF_A_CLASS = 2_000_000_000
 MOST_FILES_OF_A_CLASS = 1_000_000
 
 
-def sorted_out(path: Path, target: Path, damaged: list[Path] | None = None) -> Path:
-    """Sort a download from Moodle or Canvas into one folder for each student below `target`, and return `target`.
+@dataclass(frozen=True)
+class Uploader:
+    """Whose the files in one folder of a sorted download are."""
 
-    The download may be zipped or not, and any other zip of a class is unzipped, too. Any other path is returned
-    unchanged. The files that cannot be extracted are noted in `damaged`. Raises BadInput.
-    """
-    try:
-        if _is_unzipped_download(path):
-            _copy_sorted(path, target)
-        elif _is_zip_of_a_class(path):
-            allowance = Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS)
-            unzip(path, target, allowance, _sorted_path, damaged)
-        else:
-            return path
-    except UnicodeEncodeError:
-        raise BadInput(tr("this locale cannot encode the names in {path}: set PYTHONUTF8=1", path=path)) from None
-    except ZIP_ERRORS as error:
-        raise BadInput(f"cannot read {path}: {error}") from None
-    target.mkdir(exist_ok=True)
-    return target
+    name: str  # such as "Ada (17)"
+    is_guess: bool = False  # whether nothing but the pattern of the file names says that there is such an uploader
+    named_student: str = ""  # the listed student in those names, if the guess was dropped
+    may_be_copy: bool = False  # whether only the end of those names has that student, as in a classmate's pack
+
+
+@dataclass
+class Downloads:
+    """Sorts downloads into scratch folders, and remembers where each file has come from."""
+
+    students: Sequence[Student] = ()
+    uploaders: dict[Path, Uploader] = field(default_factory=dict)  # by their folders
+    late: set[Path] = field(default_factory=set)  # the folders of those whom Canvas marks as late
+    damaged: list[Path] = field(default_factory=list)  # the files that could not be extracted
+    origins: dict[Path, Path] = field(default_factory=dict)  # for each sorted file and folder, the teacher's path
+    _folders: dict[tuple[Path, Uploader], Path] = field(default_factory=dict)
+    _taken: set[str] = field(default_factory=set)  # the paths that are in use, in lowercase as on macOS and Windows
+
+    def sort(self, path: Path, target: Path) -> Path:
+        """Sort a download into one folder for each uploader below `target`, and return `target`. Raises BadInput.
+
+        The download may be zipped or not, and any other zip of a class is unzipped, too. Any other path is returned
+        unchanged.
+        """
+        try:
+            if _is_unzipped_download(path):
+                self._copy_sorted(path, target)
+            elif _is_zip_of_a_class(path):
+                allowance = Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS)
+                unzip(path, target, allowance, lambda parts: self._sorted_path(parts, path, target), self.damaged)
+            else:
+                return path
+        except UnicodeEncodeError:
+            raise BadInput(tr("this locale cannot encode the names in {path}: set PYTHONUTF8=1", path=path)) from None
+        except ZIP_ERRORS as error:
+            raise BadInput(f"cannot read {path}: {error}") from None
+        target.mkdir(exist_ok=True)
+        self.origins[target] = path
+        return target
+
+    def with_real_names(self, text: Path | str) -> str:
+        """Turn the sorted paths in a text into those that the teacher knows."""
+        text = str(text)
+        mentioned = [path for path in self.origins if str(path) in text]
+        for path in sorted(mentioned, key=lambda path: len(str(path)), reverse=True):
+            text = text.replace(str(path), str(self.origins[path]))
+        return text
+
+    def _copy_sorted(self, download: Path, target: Path) -> None:
+        for file in sorted(filter(Path.is_file, download.rglob("*"))):
+            parts = list(file.relative_to(download).parts)
+            destination = destination_for(target, self._sorted_path(parts, download, target))
+            if destination:
+                shutil.copy2(file, destination)
+
+    def _sorted_path(self, parts: list[str], download: Path, target: Path) -> list[str]:
+        """Return where a file of a download belongs. A path without a name from Moodle or Canvas stays as it is.
+
+        For example, ``Ada_17_assignsubmission_file_exercise.py`` belongs in ``Ada (17)/exercise.py``. Both paths are
+        lists of their parts.
+        """
+        match = next(filter(None, map(_match_download_name, parts)), None)
+        if match is None or parts[-1].startswith("._"):  # macOS leaves such files on foreign disks.
+            return parts
+        depth = parts.index(match.string) + 1
+        folder = self._folder_of(_uploader_of(match, self.students), target)
+        if match.groupdict().get("late"):
+            self.late.add(folder)
+
+        upload = folder / safe_name(match["file"] + match["end"])  # Moodle may have a folder for all of them instead.
+        if depth == len(parts) and upload != folder:
+            upload = self._unused(upload)  # Canvas lets a student upload two files with the same name.
+        for path in (folder, upload):
+            self.origins.setdefault(path, download.joinpath(*parts[:depth]))
+        return [*upload.relative_to(target).parts, *parts[depth:]]
+
+    def _folder_of(self, uploader: Uploader, target: Path) -> Path:
+        if (target, uploader) not in self._folders:
+            folder = self._unused(target / (uploader.name or "_"))
+            self._folders[target, uploader] = folder
+            self.uploaders[folder] = uploader
+        return self._folders[target, uploader]
+
+    def _unused(self, wanted: Path) -> Path:
+        """Reserve this path, or else one such as "exercise (file 2).py"."""
+        stem, dot, ending = wanted.name.partition(".")
+        numbers = count(2)
+        path = wanted
+        while str(path).lower() in self._taken:
+            path = wanted.with_name(f"{stem} (file {next(numbers)}){dot}{ending}")
+        self._taken.add(str(path).lower())
+        return path
+
+
+def sorted_out(path: Path, target: Path) -> Path:
+    """Sort a single download without a class list: see `Downloads.sort`."""
+    return Downloads().sort(path, target)
 
 
 def _is_zip_of_a_class(path: Path) -> bool:
@@ -77,7 +167,7 @@ def _is_zip_of_a_class(path: Path) -> bool:
         paths = [parts for parts in map(path_of_member, archive.infolist()) if parts]
         top_folders = {parts[0] for parts in paths}
         is_lesson_folder = len(top_folders) == 1 and [*top_folders, "test_exercise.py"] in paths
-        is_from_download = any(_sorted_path(parts) != parts for parts in paths)
+        is_from_download = any(_match_download_name(part) for parts in paths for part in parts)
         enclosing_depth = shared_depth(parts[:-1] for parts in paths)
         is_pack = any(parts[enclosing_depth:] == [ABOUT] for parts in paths)
         return is_from_download or not (is_pack or is_lesson_folder)
@@ -86,38 +176,7 @@ def _is_zip_of_a_class(path: Path) -> bool:
 
 def _is_unzipped_download(path: Path) -> bool:
     """Whether a path is a folder in which some entry has a name from Moodle or Canvas."""
-    # `_sorted_path` changes only such names.
-    return path.is_dir() and any(_sorted_path([entry.name]) != [entry.name] for entry in path.iterdir())
-
-
-def _copy_sorted(download: Path, target: Path) -> None:
-    """Copy the files of an unzipped download into the folders of their students."""
-    for file in download.rglob("*"):
-        if not file.is_file():
-            continue
-        parts = list(file.relative_to(download).parts)
-        destination = destination_for(target, _sorted_path(parts))
-        if destination:
-            shutil.copy2(file, destination)
-
-
-def uploaders_in(download: Path) -> dict[str, bool]:
-    """Return the names of the uploaders' folders, each with whether Canvas marks that student as late."""
-    names: list[str] = []
-    if download.is_dir():
-        names = [entry.name for entry in download.iterdir()]
-    else:
-        with zipfile.ZipFile(download) as archive:
-            for member in archive.infolist():
-                names += path_of_member(member)
-
-    is_late: dict[str, bool] = {}
-    for name in names:
-        match = _match_download_name(name)
-        if match:
-            folder = safe_name(_sorted_path([name])[0])
-            is_late[folder] = is_late.get(folder, False) or bool(match.groupdict().get("late"))
-    return is_late
+    return path.is_dir() and any(_match_download_name(entry.name) for entry in path.iterdir())
 
 
 def _match_download_name(name: str) -> re.Match[str] | None:
@@ -131,18 +190,16 @@ def _match_download_name(name: str) -> re.Match[str] | None:
     return None
 
 
-def _sorted_path(parts: list[str]) -> list[str]:
-    """Return where a file of a download belongs. A path without a name from Moodle or Canvas stays as it is.
-
-    For example, ``Ada_17_assignsubmission_file_exercise.py`` belongs in ``Ada (17)/exercise.py``. The number keeps two
-    students with the same name apart. Both paths are lists of their parts.
-    """
-    for depth, part in enumerate(parts):
-        match = _match_download_name(part)
-        if not match:
-            continue
-        student = f"{match['name']} ({match['number']})" if match["number"] else match["name"]
-        student_folder = student.lstrip(". ")  # a leading dot would hide the folder
-        new_parts = [student_folder, match["file"] + match["end"], *parts[depth + 1 :]]
-        return [new_part for new_part in new_parts if new_part]
-    return parts
+def _uploader_of(match: re.Match[str], students: Sequence[Student]) -> Uploader:
+    """The number in the uploader's name keeps two students with the same name apart."""
+    name = f"{match['name']} ({match['number']})" if match["number"] else match["name"]
+    name = safe_name(name.lstrip(". "))  # a leading dot would hide the folder
+    if match.re is not PLAIN_CANVAS_NAME or owners_of(name, students):
+        return Uploader(name)
+    stem = match.string[: match.end("file")]
+    mention = mention_in(stem, students)
+    # An uploader who has a student's name but not their number may be a namesake, so then only an ID will do.
+    if mention is None or (mention_in(match["name"], students) and not mention.has_id):
+        return Uploader(name, is_guess=True)
+    is_named_before_file = mention_in(stem[: match.start("file")], students) is not None
+    return Uploader(name, is_guess=True, named_student=mention.student.label, may_be_copy=not is_named_before_file)

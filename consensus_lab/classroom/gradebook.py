@@ -130,7 +130,7 @@ class Gradebook:
                 cells = [*self.cells[result["account"]], self._mark(result)]
                 writer.writerow([spreadsheet_cell(cell) for cell in cells])
                 marked_accounts.append(result["account"])
-            else:
+            elif "id" in result and result["status"] != "unjudged":  # The others are among the teacher's decisions.
                 omissions.append(tr("no grade to upload for {student}", student=result["student"]))
         return output.getvalue(), self._notes(lesson, marked_accounts) + omissions
 

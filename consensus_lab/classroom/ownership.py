@@ -7,22 +7,29 @@
    folder is named, or else to the student in its pack.json. Without any of these, it keeps the name of its file.
 3. Only the files of one uploader are joined, and packs of single lessons that have the same name, and only if they
    share no lesson. A name that the class list has twice joins nothing.
-4. An untouched copy, or a backup beside a student's exercise.py, makes no row. It is listed as left out.
+4. A guessed uploader (`classroom.downloads`) must fit the other evidence. Packs with different names are never joined
+   on a guess, and what may be an unlisted uploader's copy never competes with a student's own submission.
+5. One student's identical copies count once. An untouched copy, or a backup beside a student's exercise.py, makes no
+   row either. All of these are listed as left out.
 
 If a student then has two submissions, both get a row, and `class_list.identify` gives the student neither.
 """
 
 from __future__ import annotations
 
+import hashlib
+import json
 import os
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, field
 from itertools import combinations
 from pathlib import Path
 
-from consensus_lab.classroom.class_list import Student, author, students_called
+from consensus_lab.classroom.cells import letters
+from consensus_lab.classroom.class_list import Student, author, mention_in, owners_of, students_called
+from consensus_lab.classroom.downloads import Downloads, Uploader
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -43,6 +50,8 @@ class Submission:
     work: Work
     sources: list[Path]  # its files and folders, by their names for people
     is_joined: bool = False  # whether these were handed in separately
+    uploader: Uploader | None = None
+    is_late: bool = False
 
     @property
     def written(self) -> list[Answers]:
@@ -67,10 +76,9 @@ class Collector:
     """Collects the submissions of a class. An *entry* is a file or folder in the folder of the class."""
 
     scratch: Path  # where archives are extracted
-    students: Sequence[Student] = ()
-    uploads: Collection[Path] = ()  # the folders of the uploaders in a download
-    damaged: Collection[Path] = ()  # the files that could not be extracted from a download
-    left_out: list[Path] = field(default_factory=list)  # backups and untouched copies
+    students: Sequence[Student]
+    downloads: Downloads
+    left_out: dict[Path, str] = field(default_factory=dict)  # the student of each backup or copy that makes no row
     ignored: list[Path] = field(default_factory=list)  # entries that hold no submission
     entries: set[Path] = field(default_factory=set)
     _found: list[Submission] = field(default_factory=list)
@@ -83,7 +91,7 @@ class Collector:
         if not path.is_dir():
             raise BadInput(f"there is no file or folder {path}")
         entries = {entry for entry in path.glob("[!.]*") if entry.name not in LIBRARY_FOLDERS}
-        damaged = {_entry_of(file, path) for file in self.damaged if file.is_relative_to(path)}
+        damaged = {_entry_of(file, path) for file in self.downloads.damaged if file.is_relative_to(path)}
         if path / ABOUT in entries:
             entries -= self._add_unzipped_pack(path)
         for entry in sorted(entries | damaged):
@@ -95,7 +103,8 @@ class Collector:
     def submissions(self) -> dict[str, list[Submission]]:
         """The submissions of each student, with the earliest first."""
         by_student: dict[str, list[Submission]] = defaultdict(list)
-        for submission in sorted(self._found, key=lambda each: (each.student, each.timestamp)):
+        self._give_back_copies()
+        for submission in sorted(self._without_identical(), key=lambda each: (each.student, each.timestamp)):
             by_student[submission.student].append(submission)
         for student, claims in by_student.items():
             if len(claims) == 1 or len(students_called(student, self.students)) > 1:
@@ -107,6 +116,38 @@ class Collector:
             by_student[student] = remaining
         return by_student
 
+    def _give_back_copies(self) -> None:
+        """Give a file back to its guessed uploader, if the student in its name has a surer submission."""
+        with_upload: set[Student] = set()
+        with_sure_file: set[Student] = set()
+        for submission in self._found:
+            owners = owners_of(submission.student, self.students)
+            if submission.uploader and not submission.uploader.is_guess:
+                with_upload.update(owners)
+            if not (submission.uploader and submission.uploader.may_be_copy):
+                with_sure_file.update(owners)
+        for submission in self._found:
+            uploader = submission.uploader
+            if uploader and uploader.named_student:
+                surer = with_sure_file if uploader.may_be_copy else with_upload
+                if surer.intersection(owners_of(submission.student, self.students)):
+                    submission.student = uploader.name
+
+    def _without_identical(self) -> list[Submission]:
+        """All submissions, but only the earliest of one student's that have the same answers."""
+        copies = set()
+        originals: dict[Hashable, Submission] = {}
+        # A copy usually has the longer name, such as "ada (1).zip".
+        for each in sorted(self._found, key=lambda each: (each.timestamp, len(str(each.sources)))):
+            # Namesakes may well have the same answers. Only a class list, or the time of packing, tells them apart.
+            person = tuple(owners_of(each.student, self.students)) or (each.student, each.name_in_pack, each.timestamp)
+            answers = frozenset(map(_contents_of, each.written or each.work.answers))
+            original = each if each.work.unreadable else originals.setdefault((person, answers), each)
+            if original is not each:
+                copies.add(each)
+                self.left_out |= dict.fromkeys(each.sources, original.student)
+        return [each for each in self._found if each not in copies]
+
     # -- reading an entry ----------------------------------------------------------------------------------------------
 
     def _read(self, entry: Path) -> Work:
@@ -114,7 +155,7 @@ class Collector:
             work = read_work(entry, self.scratch)
         except BadInput as error:
             work = Work(entry, unreadable={entry: str(error)})
-        for file in self.damaged:
+        for file in self.downloads.damaged:
             if file.is_relative_to(entry):
                 work.unreadable[file] = tr("{path} cannot be unzipped: download it again", path=file)
         return work
@@ -146,7 +187,7 @@ class Collector:
     def _is_folder_of_students(self, work: Work) -> bool:
         """Whether a folder such as late/ has no lessons of its own, but files that say whose they are."""
         folder = work.source
-        if not os.path.isdir(folder) or folder in self.uploads or self._is_listed(_name_of(folder)):
+        if not os.path.isdir(folder) or folder in self.downloads.uploaders or self._is_listed(_name_of(folder)):
             return False
         if any(_source_of(each) == folder for each in work.answers):
             return False
@@ -162,9 +203,13 @@ class Collector:
         return len(students_called(name, self.students)) == 1
 
     def _student_of(self, entry: Path, name_in_pack: str = "") -> str:
-        if entry in self.uploads:
-            return entry.name
+        uploader = self.downloads.uploaders.get(entry)
+        if uploader:
+            return uploader.named_student or uploader.name
         file_name = PACK_ENDING.sub("", _name_of(entry))
+        mention = None if self._is_listed(file_name) else mention_in(file_name, self.students)
+        if mention and mention.has_name and mention.has_id:  # Among other words, either one alone may be chance.
+            file_name = mention.student.label
         if students_called(file_name, self.students) == students_called(name_in_pack, self.students):
             file_name = name_in_pack  # They agree, and the pack has the name as it was typed.
         for name in (file_name, name_in_pack):
@@ -177,15 +222,21 @@ class Collector:
 
     def _add_work(self, work: Work) -> None:
         entry = work.source
-        is_upload = entry in self.uploads
+        uploader = self.downloads.uploaders.get(entry)
+        is_upload = uploader is not None
         parts = _parts_of(work, is_upload=is_upload)
+        names_in_packs = {letters(part.name_in_pack) for part in parts} - {""}
+        is_doubted = uploader is not None and uploader.is_guess and len(names_in_packs) > 1
         for part in parts:
             part.student = self._student_of(entry, part.name_in_pack)
-        if len(parts) > 1:
+            if is_doubted and not self.students:  # With a list, the name in a pack could cancel a classmate's mark.
+                real_name = _name_of(Path(self.downloads.with_real_names(_entry_of(part.sources[0], entry))))
+                part.student = author(part.name_in_pack or real_name)
+        if len(parts) > 1 and not is_doubted:
             parts = self._without_copies(parts, entry)
-        # Packs and exports are complete in themselves. All other files of a student's folder belong together.
-        joinable = [part for part in parts if is_upload or not _is_complete(part)]
-        parts = _joined_if_disjoint(joinable, among=parts, is_announced=is_upload)
+            # Packs and exports are complete in themselves. All other files of a student's folder belong together.
+            joinable = [part for part in parts if is_upload or not _is_complete(part)]
+            parts = _joined_if_disjoint(joinable, among=parts, is_announced=is_upload)
 
         if work.unreadable:
             student = self._student_of(entry)
@@ -195,6 +246,9 @@ class Collector:
                 parts += own_parts
             own_parts[0].work.unreadable = work.unreadable
             own_parts[0].sources += work.unreadable
+        for part in parts:
+            part.uploader = uploader
+            part.is_late = entry in self.downloads.late
         self._found += parts
 
     def _without_copies(self, parts: list[Submission], entry: Path) -> list[Submission]:
@@ -205,11 +259,11 @@ class Collector:
             # `learn pack` leaves its file in the student's folder, whose name may differ from the one in the pack.
             may_be_own_pack = names_in_packs == {part.name_in_pack} and not students_called(part.student, self.students)
             others = [other for other in kept if other.student == part.student or may_be_own_pack]
-            if part.name_in_pack and entry not in self.uploads:
+            if part.name_in_pack and entry not in self.downloads.uploaders:
                 others = [other for other in others if not other.name_in_pack]  # That may be a namesake's.
             originals = [answers for other in others for answers in other.work.answers]
             if all(self._is_copy(each, originals, entry) for each in part.written or part.work.answers):
-                self.left_out += part.sources
+                self.left_out |= dict.fromkeys(part.sources, others[0].student)
             else:
                 kept.append(part)
         return kept
@@ -218,10 +272,12 @@ class Collector:
         for original in originals:
             if original.lesson != answers.lesson:
                 continue
-            if answers.is_untouched or (answers.digest == original.digest and not _has_modules(answers)):
+            if answers.is_untouched or _contents_of(answers) == _contents_of(original):
                 return True
             # Nobody uploads a backup by itself, so a second upload is a second version.
-            if entry in self.uploads and _entry_of(answers.shown, entry) != _entry_of(original.shown, entry):
+            if entry in self.downloads.uploaders and _entry_of(answers.shown, entry) != _entry_of(
+                original.shown, entry
+            ):
                 continue
             is_working_copy = is_named_exercise(original.file) and not original.is_from_all_lessons
             if is_working_copy and original.precedence < answers.precedence:
@@ -236,7 +292,7 @@ class Collector:
             if each.written or each.work.unreadable or answered.isdisjoint(each.work.lessons):
                 kept.append(each)
             else:
-                self.left_out += each.sources
+                self.left_out |= dict.fromkeys(each.sources, each.student)
         return kept
 
 
@@ -290,9 +346,10 @@ def _is_complete(part: Submission) -> bool:
     return any(each.pack or each.is_from_all_lessons for each in part.work.answers)
 
 
-def _has_modules(answers: Answers) -> bool:
+def _contents_of(answers: Answers) -> Hashable:
     """Two files with the same text may still differ in the modules that they import."""
-    return bool(imported_files(answers.file))
+    modules = json.dumps(answers.other_texts(), sort_keys=True)
+    return answers.lesson, answers.digest, hashlib.sha256(modules.encode()).digest()
 
 
 def _joined_if_disjoint(parts: list[Submission], *, among: list[Submission], is_announced: bool) -> list[Submission]:
@@ -307,4 +364,5 @@ def _joined_if_disjoint(parts: list[Submission], *, among: list[Submission], is_
         whole.work.answers += part.work.answers
         whole.work.unreadable |= part.work.unreadable
         whole.sources += part.sources
+        whole.is_late |= part.is_late
     return sorted([whole, *(each for each in among if each not in parts)], key=lambda each: each.timestamp)

@@ -13,10 +13,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.classroom import Row
-from consensus_lab.classroom.class_list import Student
-from consensus_lab.classroom.downloads import sorted_out, uploaders_in
+from consensus_lab.classroom.class_list import Student, candidates_for, owners_of, students_called
+from consensus_lab.classroom.downloads import Downloads
 from consensus_lab.classroom.ownership import Collector, Submission
-from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.work.answers import Answers, Work, is_named_exercise
@@ -49,9 +48,8 @@ class Submissions:
 
     files: dict[str, Answers | Unreadable]
     shown: Callable[[Path | str], str] = str  # turns the paths in a text into those that the user knows
-    left_out: tuple[Path, ...] = ()  # other versions of a student's answers, which are not graded
+    left_out: dict[Path, str] = field(default_factory=dict)  # the student of each other version, which is not graded
     ignored: tuple[Path, ...] = ()  # files and folders that hold no submission
-    late: frozenset[str] = frozenset()  # the students whom Canvas marks as late
     handed_in: dict[str, HandedIn] = field(default_factory=dict)  # by student, and numbered in the same way
     entries: frozenset[Path] = frozenset()  # the files and folders that lie directly in the folder of a class
 
@@ -60,6 +58,19 @@ class Submissions:
 
     def __iter__(self) -> Iterator[Row]:
         return (self.of(student) for student in self.files)
+
+    def annotate(self, rows: list[Row], students: Sequence[Student]) -> None:
+        """Note in the result of each file if it was "late", and if its "name_in_pack" is another listed student's."""
+        late = {file for submission, files in self.handed_in.values() if submission.is_late for file in files}
+        for row in rows:
+            if row["student"] in late:
+                row["late"] = True
+            answers = self.files[row["student"]]
+            name = answers.pack.about.student if isinstance(answers, Answers) and answers.pack else ""
+            named = set(students_called(name, students))
+            label = row["student"]
+            if named and named.isdisjoint(candidates_for(label, students) or owners_of(label, students)):
+                row["name_in_pack"] = name
 
     def of(self, student: str) -> Row:
         """Read a submission into a row for a worker. The row's "beside" has the texts of the student's modules."""
@@ -74,17 +85,8 @@ class Submissions:
         row["lesson"] = answers.lesson
         if answers.file.resolve() in self.entries and not is_named_exercise(answers.file):
             return row  # The files beside it are those of other students.
-        other_files = _companions_of(answers)
+        other_files = answers.other_texts()
         return row | {"beside": other_files} if other_files else row
-
-
-def _companions_of(answers: Answers) -> dict[str, str]:
-    """Return the texts of the student's other files that are graded with these answers, by their names."""
-    try:
-        files = companions(answers.book.lesson, answers.file)
-        return {name: read_text(file, errors="replace") for name, file in files.items()}
-    except BadInput:  # Grading will say what is wrong with the submission.
-        return {}
 
 
 @contextmanager
@@ -96,28 +98,17 @@ def downloaded(
     `students` is the class list. If any lessons are `assigned`, the others are not graded.
     """
     with tempfile.TemporaryDirectory(prefix="consensus-lab-class-") as scratch:
-        damaged: list[Path] = []
-        folders = [sorted_out(path, Path(scratch, f"{index}.download"), damaged) for index, path in enumerate(paths)]
-        downloads = {folder: path for folder, path in zip(folders, paths, strict=True) if folder != path}
-
-        def with_original_paths(text: Path | str) -> str:
-            for folder, path in downloads.items():
-                text = str(text).replace(str(folder), str(path))
-            return str(text)
-
-        is_late: dict[Path, bool] = {}  # by the folder of each uploader
-        for folder, path in downloads.items():
-            is_late |= {folder / name: late for name, late in uploaders_in(path).items()}
-        collector = Collector(Path(scratch), students, uploads=is_late.keys(), damaged=damaged)
+        downloads = Downloads(students)
+        folders = [downloads.sort(path, Path(scratch, f"{index}.download")) for index, path in enumerate(paths)]
+        collector = Collector(Path(scratch), students, downloads)
         try:
             for folder in folders:
                 collector.add_path(folder)
             everyone = _listed(collector, assigned)
         except BadInput as error:
-            raise BadInput(with_original_paths(str(error))) from None
-        late = frozenset(folder.name for folder in is_late if is_late[folder])
-        ignored = tuple(Path(with_original_paths(entry)) for entry in collector.ignored)
-        yield replace(everyone, shown=with_original_paths, ignored=ignored, late=late)
+            raise BadInput(downloads.with_real_names(str(error))) from None
+        ignored = tuple(Path(downloads.with_real_names(entry)) for entry in collector.ignored)
+        yield replace(everyone, shown=downloads.with_real_names, ignored=ignored)
 
 
 def _listed(collector: Collector, assigned: Collection[str]) -> Submissions:
@@ -129,7 +120,7 @@ def _listed(collector: Collector, assigned: Collection[str]) -> Submissions:
 
     files: dict[str, Answers | Unreadable] = {}
     handed_in = {}
-    left_out = list(collector.left_out)
+    left_out = dict(collector.left_out)
     for student, claims in by_student.items():
         to_grade = {submission: _files_to_grade(submission.work, assigned) for submission in claims}
         file_names = iter(_numbered(student, sum(map(len, to_grade.values()))))
@@ -139,8 +130,9 @@ def _listed(collector: Collector, assigned: Collection[str]) -> Submissions:
             handed_in[name] = HandedIn(submission, list(own_files))
             for file in own_files.values():
                 if isinstance(file, Answers):
-                    left_out += [other.shown for other in submission.work.versions(file.lesson) if other != file]
-    return Submissions(files, left_out=tuple(left_out), handed_in=handed_in, entries=frozenset(collector.entries))
+                    others = [other.shown for other in submission.work.versions(file.lesson) if other != file]
+                    left_out |= dict.fromkeys(others, student)
+    return Submissions(files, left_out=left_out, handed_in=handed_in, entries=frozenset(collector.entries))
 
 
 def _files_to_grade(work: Work, assigned: Collection[str]) -> list[Answers | Unreadable]:

@@ -38,6 +38,7 @@ from consensus_lab.cli.report import refuse_a_bool
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
+from consensus_lab.grading.workbook import writing
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
@@ -50,6 +51,8 @@ from consensus_lab.scenarios.user_files import read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
 from consensus_lab.sweep.assigned import by_student
 from consensus_lab.sweep.class_page import class_page
+from consensus_lab.sweep.class_summary import class_lines
+from consensus_lab.sweep.feedback import write_feedback
 from consensus_lab.sweep.kinds import BOUNDS, common_row
 from consensus_lab.sweep.report import as_csv, as_json, report_lines
 from consensus_lab.sweep.resume import KeptResults
@@ -174,7 +177,7 @@ def mutants(protocol_name: str, **options: Any) -> None:
 @command.subcommand(
     "Grade a class's submissions.",
     "sweep submissions class/ --csv grades.csv --html class.html",
-    "sweep submissions class/ --unit paxos,zab --csv grades.csv",
+    "sweep submissions class/ --unit paxos,zab --csv grades.csv --feedback feedback/",
 )
 @click.argument("paths", nargs=-1, required=True, type=PATH)
 @assignment_options
@@ -214,6 +217,12 @@ def mutants(protocol_name: str, **options: Any) -> None:
 @click.option(
     "--html", type=OutputFile(), metavar="FILE", help="Write a web page that summarizes what the class got wrong."
 )
+@click.option(
+    "--feedback",
+    type=click.Path(file_okay=False, path_type=Path),
+    metavar="FOLDER",
+    help="Write a report for each student into this folder.",
+)
 @sweep_options
 def submissions(
     paths: tuple[Path, ...], tests: Path | None, class_list: Path | None, assignment: str, **options: Any
@@ -234,26 +243,28 @@ def submissions(
     settings = grading_settings(tests, units, options)
     students = read_class_list(class_list, lambda note: click.echo(one_line(note), err=True)) if class_list else []
     gradebook = open_gradebook(class_list, assignment, options["gradebook"])
+    feedback = options["feedback"]
+    if feedback:
+        with writing(feedback):  # If this fails, the teacher should know before the class is graded.
+            feedback.mkdir(parents=True, exist_ok=True)
 
     with downloaded(paths, students, assigned=settings.get("assigned", ())) as everyone:
         # With --resume, only the submissions without a stored result are graded.
         stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
-        ungraded = stored_results.left(everyone) if stored_results else everyone
+        ungraded = stored_results.left(everyone, needs_reports=bool(feedback)) if stored_results else everyone
         options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
         by_file = run_sweep(Work("submissions", settings), ungraded, options, stored_results)
-        mark_late_submissions(by_file, everyone)
+        everyone.annotate(by_file.tally.rows, students)
         sweep = by_student(by_file, everyone, units) if units else by_file
         # Match the results with the class list, to find the students who have no result.
         sweep.missing = identify(sweep.tally.rows, students) if students else None
 
-        print_class_report(sweep, everyone)
+        click.echo("\n".join(in_clauses(line) for line in report_lines(sweep, class_lines(sweep, everyone))))
         # `warning()` is empty unless the submissions had to run with this user's own rights.
         was_graded_here = ungraded and not options["scheduler"]
         if was_graded_here and warning():
             click.echo(warning(), err=True)
-        write_reports(sweep, options)
-        if gradebook:
-            write_gradebook(gradebook, sweep, options["gradebook"])
+        write_marks(sweep, gradebook, options)
         page = options["html"]
         if page:
             runs_folder = page.with_name(f"{page.stem}-runs")
@@ -286,32 +297,18 @@ def open_gradebook(class_list: Path | None, assignment: str, output_file: Path |
     return None
 
 
-def mark_late_submissions(sweep: Sweep, everyone: Submissions) -> None:
-    """Mark the results of the students who were late. Each of their files is in a folder with the student's name."""
-    for row in sweep.tally.rows:
-        if any(part in everyone.late for part in Path(row["file"]).parts):
-            row["late"] = True
-
-
-def print_class_report(sweep: Sweep, everyone: Submissions) -> None:
-    """Print the results of the class, and the files that were not graded."""
-    lines = report_lines(sweep, everyone.ignored)
-    click.echo("\n".join(in_clauses(line) for line in lines))
-    for name, (submission, _) in everyone.handed_in.items():
-        if submission.is_joined:
-            files = tr(", ").join(map(everyone.shown, submission.sources))
-            sentence = "the files of {student} share no lesson, so they were joined: {files}"
-            click.echo("  " + one_line(tr(sentence, student=name, files=files)))
-    for file in everyone.left_out:
-        path = one_line(everyone.shown(file))
-        click.echo("  " + tr("not graded, because another file from this student counts instead: {path}", path=path))
-
-
-def write_gradebook(gradebook: Gradebook, sweep: Sweep, path: Path) -> None:
-    """Write the marks for upload, and say what the file contains and lacks."""
-    text, notes = gradebook.filled(sweep.tally.rows)
-    write(path, text)
-    click.echo("\n".join(f"  {one_line(note)}" for note in notes))
+def write_marks(sweep: Sweep, gradebook: Gradebook | None, options: dict[str, Any]) -> None:
+    """Write the students' reports and the files of marks, and say what the file for upload contains and lacks."""
+    try:
+        if options["feedback"]:
+            write_feedback(sweep.tally.rows, options["feedback"])
+            click.echo("\n" + tr("The students' reports are in {folder}", folder=options["feedback"]))
+    finally:
+        write_reports(sweep, options)  # They name the students' reports, but must not be lost along with them.
+    if gradebook:
+        text, notes = gradebook.filled(sweep.tally.rows)
+        write(options["gradebook"], text)
+        click.echo("\n" + "\n".join(f"  {one_line(note)}" for note in notes))
 
 
 # -- what all sweeps share ---------------------------------------------------------------------------------------------

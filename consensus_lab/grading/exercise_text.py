@@ -315,7 +315,7 @@ def _with_blocks_replaced(text: str, replacements: Mapping[Block, str]) -> str:
 
 def _without_failed_aliases(text: str, flaws: Sequence[Flaw]) -> tuple[str, dict[str, Flaw]]:
     """Take single names out of imports. Returns the new text, and the flaw for each name that it no longer binds."""
-    failed = {}
+    failed: dict[str, Flaw] = {}
     for flaw in flaws:
         block = _block_at(text, flaw.line)
         statement = _import_in(block) if block and flaw.alias else None

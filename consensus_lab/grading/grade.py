@@ -286,6 +286,7 @@ class Grading:
             if self.runs or not self._judged.set_aside_more(events):
                 self.runs.append(events)
                 return children
+            self._suspicious += events.suspicious  # The statement may have failed because the guard has stopped it.
 
     def tell(self, listener: Callable[[Report], None], so_far: Events) -> None:
         """Give the listener an interim report. `so_far` has the events of the file of tests that is still running."""

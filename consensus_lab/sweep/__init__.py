@@ -7,6 +7,7 @@ A *sweep* checks a list of items, which are seeds, bounds, wrong variants or stu
 - `sweep` hands out the items and adds up the results, and `report` prints them.
 - `campaign` spreads the fuzzer's seeds over the workers.
 - `resume` stores the results of a class as they come in, and `class_page` sums up what the class got wrong.
+- `class_summary` tells the teacher about a graded class, and `feedback` tells its students.
 
 Class lists and the downloads from Moodle or Canvas are read by the package `classroom`.
 """

@@ -83,7 +83,20 @@ class _MarkSheet:
             row["warnings"] = warnings
         if any(file.get("late") for file in files):
             row["late"] = True
+        names_in_packs = {file["name_in_pack"] for file in files if "name_in_pack" in file}
+        if names_in_packs:
+            row["name_in_pack"] = ", ".join(sorted(names_in_packs))
+        row["report"] = self._report_on(files)
         return row, first_error
+
+    def _report_on(self, files: list[Row]) -> str:
+        """What the student is told of each lesson."""
+        reports = [file["report"] for file in files if "report" in file]
+        lessons = {file["lesson"] for file in files}
+        if "" not in lessons:  # Otherwise the missing ones may be in a file that cannot be read.
+            missing = [lesson for lesson in self._exercises if lesson not in lessons]
+            reports += [tr("There is no work on lesson {lesson}.", lesson=lesson) for lesson in missing]
+        return "\n\n".join(reports)
 
     def _points_of(self, unit: str, tasks: list[Task], earned: dict[Task, float]) -> Row:
         score = sum((earned.get(task, 0.0) for task in tasks), 0.0)

@@ -42,6 +42,7 @@ from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import python_text, read_text
 from consensus_lab.scenarios.user_modules import files_of
+from consensus_lab.sweep.feedback import lesson_report, ungraded_report
 from consensus_lab.sweep.work import Item, Row, Tally
 
 
@@ -277,8 +278,8 @@ def grade_submission(common: Row, submission: Row) -> Tally:
             )
         except (BadInput, GraderFailed) as error:
             status = "unjudged" if isinstance(error, GraderFailed) else "error"
-            row.update(lesson="", score=0.0, max_score=0.0, status=status)
-            return _tally_of_student(row, str(error).replace(str(answers_file), submission["file"]))
+            row.update(lesson="", score=0.0, max_score=0.0, status=status, report=ungraded_report(submission))
+            return _tally_of_student(row, _with_real_names(str(error), answers_file, submission))
 
         # If strict, a missing exercise counts as failed.
         counted_report = report.with_absent_failed() if "assigned" in common else report
@@ -290,9 +291,16 @@ def grade_submission(common: Row, submission: Row) -> Tally:
         if report.suspicious:
             row["suspicious"] = suspicion(report)[0]  # a sentence on the signs of cheating
         if report.warnings:
-            row["warnings"] = [warning.replace(str(answers_file), submission["file"]) for warning in report.warnings]
+            row["warnings"] = [_with_real_names(warning, answers_file, submission) for warning in report.warnings]
         row["status"] = counted_report.status
-        return _tally_of_student(row, _first_error(counted_report).replace(str(answers_file), submission["file"]))
+        row["report"] = lesson_report(workbook.lesson, counted_report)
+        return _tally_of_student(row, _with_real_names(_first_error(counted_report), answers_file, submission))
+
+
+def _with_real_names(text: str, answers_file: Path, submission: Row) -> str:
+    """Name the teacher's files in place of their temporary copies."""
+    text = text.replace(str(answers_file), submission["file"])
+    return text.replace(str(answers_file.parent), submission["file"].removesuffix(f"{os.sep}exercise.py"))
 
 
 def _workbook_of(submission: Row, answers_file: Path) -> Workbook:

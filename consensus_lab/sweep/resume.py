@@ -79,8 +79,11 @@ class KeptResults:
         if not text.endswith("\n"):  # the last sweep was stopped in the middle of a line
             self._append("\n")
 
-    def left(self, submissions: Submissions) -> Submissions:
-        """Forget the stored results that are out of date, and return the submissions that must still be graded."""
+    def left(self, submissions: Submissions, *, needs_reports: bool = False) -> Submissions:
+        """Forget the stored results that are out of date, and return the submissions that must still be graded.
+
+        Releases before 0.11.0 stored no report for the student, so a sweep that `needs_reports` repeats their work.
+        """
         self._current_keys = {}
         for submission in submissions:
             student = submission["student"]
@@ -90,7 +93,7 @@ class KeptResults:
         self._entries = {
             student: entry
             for student, entry in self._entries.items()
-            if entry["key"] == self._current_keys.get(student)
+            if entry["key"] == self._current_keys.get(student) and ("report" in entry["row"] or not needs_reports)
         }
         ungraded = {student: file for student, file in submissions.files.items() if student not in self._entries}
         return replace(submissions, files=ungraded)

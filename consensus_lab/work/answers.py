@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_of
+from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -99,6 +100,14 @@ class Answers:
     def digest(self) -> bytes:
         """The same for all files with this text, whatever their encodings and line ends."""
         return hashlib.sha256(read_text(self.file, "replace").encode(errors="replace")).digest()
+
+    def other_texts(self) -> dict[str, str]:
+        """The student's other files that are graded with these answers, by their names."""
+        try:
+            files = companions(self.book.lesson, self.file)
+            return {name: read_text(file, errors="replace") for name, file in files.items()}
+        except BadInput:  # Grading will say what is wrong with the submission.
+            return {}
 
     @property
     def precedence(self) -> Precedence:

@@ -167,7 +167,7 @@ def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
     safe_parts = [safe_name(part) for part in parts]
     file = target.joinpath(*safe_parts)
     if file.is_file():
-        # Canvas lets a student upload two files with the same name. The second becomes "exercise (file 2).py".
+        # A zip may have two files with the same name. The second becomes "exercise (file 2).py".
         file_number = len(os.listdir(file.parent)) + 1
         file = file.with_name(file.name.replace(".", f" (file {file_number}).", 1))
 

@@ -4,7 +4,7 @@ import pytest
 
 from consensus_lab.classroom.class_list import Student, identify, read_class_list
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep.report import unmatched
+from consensus_lab.sweep.class_summary import unmatched
 from tests.cli.test_commands import invoke
 
 MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'
@@ -72,10 +72,10 @@ def test_namesakes_are_told_apart_only_by_their_accounts():
 
 
 def test_two_versions_of_one_lesson_are_not_reported_as_no_result():
-    rows = [{"student": f"jm / {version}", "lesson": "03_paxos"} for version in (1, 2)]
+    rows = [{"student": f"jm / {version}", "lesson": "03_paxos", "file": f"{version}.py"} for version in (1, 2)]
     assert list(unmatched(rows, identify(rows, [JOSE, Student("Ada", "4")]))) == [
         "no result for Ada (4)",
-        "several graded submissions match José Müller: keep the one that counts, and grade again",
+        "several submissions claim José Müller, so none counts. Keep one, and grade again: 1.py, 2.py",
     ]
 
 

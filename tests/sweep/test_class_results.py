@@ -49,9 +49,9 @@ def test_each_student_of_a_download_is_found(is_unzipped):
     rows, ignored = found_in(path)
     found = {row["student"]: row["text"] for row in rows if "unreadable" not in row}
     assert found == dict.fromkeys(["Ada Li (1)", "Ada Li (2)", "kaybob (4)", "李娜 (3)"], BLANK)
-    assert ignored == ["oddcem (5)"]
+    assert ignored == ["oddcem_5_9002_essay.pdf"]
     cut, huge = (row["unreadable"] for row in rows if "unreadable" in row)
-    assert cut.startswith(f"cannot read {path / 'raydan (6)' / 'cut.zip'}: it is not a complete zip file")
+    assert cut.startswith(f"cannot read {path / 'raydan_6_9003_cut.zip'}: it is not a complete zip file")
     assert "too large" in huge
 
 
@@ -95,7 +95,7 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
     files = {
         "lovelaceada_1_100_exercise.py": f"{wrong}\nAUTHOR = 'Ada'\n",
         "lynchnancy_2_200_exercise.py": f"# Nancy Lynch\n{wrong}",
-        "nobody_3_300_exercise.py": f"{wrong}import no_such_module",
+        "nobody_3_300_exercise.py": wrong.replace("from consensus_lab.", "from no_such_module."),
     }
     Path("list.csv").write_text('Student,ID,SIS User ID\n"Lovelace, Ada",1,A1\n"Lynch, Nancy",2,N2\n=cmd,4,\n')
     outputs = ("--csv", "g.csv", "--json", "g.json", "--html", "class.html")
@@ -147,4 +147,4 @@ def test_two_lessons_give_two_marks_but_two_versions_are_left_to_the_teacher():
         ("A1", "00"), ("A1", "01"), ("bob (2) / 1", "00"), ("bob (2) / 2", "00"), ("B2", "")
     ]  # fmt: skip
     assert re.search(r"ada \(1\) +01_two_phase_commit +0/", shown)
-    assert f"bob (2) / 2 is one of several submissions: {Path('all.zip/bob (2)/b.py')}" in shown
+    assert f"grade again: {Path('all.zip/bob_2_200_a.py')}, {Path('all.zip/bob_2_201_b.py')}" in shown

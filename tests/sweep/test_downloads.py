@@ -19,7 +19,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.rerun import graded_as
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep.report import unmatched
+from consensus_lab.sweep.class_summary import unmatched
 from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from consensus_lab.work.opening import open_workbook
 from consensus_lab.work.packs import pack
@@ -137,7 +137,7 @@ def test_the_ids_of_a_teachers_own_list_are_not_moodles_numbers():
 
 def test_a_text_or_a_link_is_named_by_its_student():
     path = download({"tarncy_7_text.html": "", "fenndee_LATE_8_link.html": "", "al_9_100_exercise.py": ""})
-    assert found_in(path).ignored == ["fenndee (8)", "tarncy (7)"]
+    assert found_in(path).ignored == ["fenndee_LATE_8_link.html", "tarncy_7_text.html"]
 
 
 # -- the way back ----------------------------------------------------------------------------------------------------
@@ -146,7 +146,7 @@ def test_a_text_or_a_link_is_named_by_its_student():
 def test_moodle_gets_its_own_headings_and_no_mark_above_the_maximum():
     names = [f"{who}_assignsubmission_file/exercise.py" for who in ("Team Blue_2", "Team Red_7")]
     (blue, red), lines = matched(WORKSHEET, *names)
-    assert "Team Red (7) counts for Ada (Addie) Quill, 李娜" in lines
+    assert lines == ["no result for Dee Fenn"]
     text, _ = Gradebook.of(Path("class.csv")).filled([blue | {"score": 10.0}, red])
     assert [(row[0], row[3]) for row in csv.reader(text.splitlines())] == [
         ("Identifier", "Grade"), ("Participant 8", "16.67"), ("Participant 7", "50.00"), ("Participant 9", "16.67")
@@ -167,7 +167,7 @@ def test_canvas_gets_only_final_marks_of_one_lesson():
     rows = [jose, pat | {"lesson": "03_paxos"}, na | {"status": "unjudged"}]
     text, lines = Gradebook.of(Path("class.csv"), "Ping").filled(rows)
     assert text == 'Student,ID,Section,Ping (51)\n"Müller, José",7,A,333.33\n'
-    assert lines[-2:] == ["no grade to upload for o_neilraypat (8)", "no grade to upload for 李娜 (9)"]
+    assert lines[-1] == "no grade to upload for o_neilraypat (8)"
 
 
 def test_a_mark_does_not_replace_canvas_excuse():

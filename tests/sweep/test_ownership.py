@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.class_list import Student, read_class_list, students_called
+from consensus_lab.classroom.class_list import Student, owners_of, read_class_list, students_called
 from consensus_lab.classroom.submissions import downloaded
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.work.archives import MOST_OF_A_STUDENT, path_of_member
@@ -24,8 +24,8 @@ LISTED = [Student("Ada", "11"), Student("Bob", "12"), Student("Wei", "13"), Stud
 MOODLE = "Bob_7_assignsubmission_file"
 
 
-def single(student, text):
-    about = f'{{"format": "consensus-lab-pack", "version": 1, "student": "{student}"}}'
+def single(student, text, day=1):
+    about = f'{{"format": "consensus-lab-pack", "version": 1, "student": "{student}", "packed": "{day}"}}'
     return zipped({"exercise.py": text, "pack.json": about})
 
 
@@ -47,7 +47,12 @@ CLASSES = {
         {"Ada-consensus-lab.zip": "", "13-Wei-03_paxos.zip": whole("Wei")},
         {"Ada": 1, "13-Wei": 2},
     ),
-    "equal packs": ({"a.zip": whole("Cy"), "b.zip": whole("Cy")}, {"Cy / 1": 2, "Cy / 2": 2}),
+    "a pack and its unzipped copy": ({"a.zip": single("Cy", PING)} | unzipped(single("Cy", PING), "a/"), {"Cy": 1}),
+    "equal answers of one student": ({"11.zip": single("A", PING), "b.zip": single("Ada", PING, day=2)}, {"11": 1}),
+    "equal answers of namesakes": (
+        {"a.zip": single("Wei", PING), "b.zip": single("Wei", PING, day=2)},
+        {"Wei / 1": 1, "Wei / 2": 1},
+    ),
     "single lessons": ({"a.zip": single("Ada", PING), "late/b.zip": single("Ada", PAXOS)}, {"Ada": 2}),
     "of namesakes": ({"a.zip": single("Wei", PING), "b.zip": single("Wei", PAXOS)}, {"Wei / 1": 1, "Wei / 2": 1}),
     "uploads": ({f"{MOODLE}/a.py": PING, f"{MOODLE}/b.zip": single("B", PAXOS)}, {"Bob (7)": 2}),
@@ -83,6 +88,51 @@ def test_a_class_gets_these_rows(case):
     with zipfile.ZipFile(io.BytesIO(zipped(files))) as archive:
         archive.extractall("class")
     assert rows_in("class") == rows
+
+
+ROSTER = [
+    Student("Ada Li", "2027001", first="Ada", last="Li", account="11"),
+    Student("Bob", "2027002", account="12", group="Red"),
+    Student("Li", "27003", account="13"),
+    Student("Wei", "0456"),
+    Student("Wei", "00456"),
+]
+
+
+def owners_of_files(names, students=ROSTER):
+    """The IDs of the students who get each of these packs. All have different answers, and Ada's name inside."""
+    Path("all.zip").write_bytes(zipped({name: single("Ada Li", f"{PING}# {name}") for name in names}))
+    rows = {Path(row["file"]).parent.name: row for row in found_in(Path("all.zip"), students=students).rows}
+    return [" ".join(student.id for student in owners_of(rows[name]["student"], students)) for name in names]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"HW_1_2027001_Ada_Li.zip": "2027001", "HW_1_2027002_Bob.zip": "2027002", "HW_1_2027009_Cy.zip": ""},
+        {"CS_425_2027002_Robert.zip": "2027002", "Li_27003_20270103_final.zip": "27003"},
+        {"hw1-2027002-bob.zip": "2027002", "lab 27003.zip": "2027001"},
+        {"HW_1_2027001_Bob.zip": ""},
+        {"HW_1_0027003_Li.zip": "27003", "HW_1_0456_Wei.zip": "0456", "HW_1_456_Wei.zip": ""},
+        {"0027003.zip": "27003"},
+        {"bob_12_9001_2027001.zip": "2027002", "red_12_9002_2027001.zip": "2027002"},
+        {"liada_99_9001_Ada-Li-consensus-lab.zip": ""},
+        {"liada_11_9001_a.zip": "2027001", "zed_99_9002_Ada-Li.zip": "", "yan_98_2027001_a.zip": ""},
+        {"by email.zip": "2027001", "zed_99_9002_HW_1_2027001_Ada_Li.zip": ""},
+        {"Zed_99_assignsubmission_file_2027001.zip": "", "zed99_question_5_9001_2027001.zip": ""},
+    ],
+    ids=lambda files: next(iter(files)),
+)
+def test_a_guess_from_a_file_name_must_fit_the_class_list(files):
+    assert owners_of_files(files) == list(files.values())
+
+
+@pytest.mark.parametrize("text", [PING, PAXOS], ids=["equal answers", "another lesson"])
+@pytest.mark.parametrize(("students", "rows"), [((), ["Cy", "Di"]), (ROSTER, ["HW (1) / 1", "HW (1) / 2"])])
+def test_a_guess_never_joins_packs_with_different_names(text, students, rows):
+    Path("all.zip").write_bytes(zipped({"HW_1_901_a.zip": single("Cy", PING), "HW_1_902_a.zip": single("Di", text)}))
+    with downloaded([Path("all.zip")], students) as everyone:
+        assert list(everyone.handed_in) == rows
 
 
 def test_grade_does_not_add_up_the_packs_of_two_students():

@@ -58,7 +58,7 @@ def test_nothing_handed_in_is_refused(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     hand_in(tmp_path / "class" / "ada.py")
-    hand_in(tmp_path / "class" / "bob.py", BLANK + "\nimport no_such_module\n")
+    hand_in(tmp_path / "class" / "bob.py", BLANK.replace("from consensus_lab.", "from no_such_module."))
     hand_in(tmp_path / "class" / "cem.py", "x = 1\n")
     grades = tmp_path / "grades.csv"
     shown = sweep("submissions", tmp_path / "class", "--csv", grades, "--workers", 2)
@@ -70,7 +70,9 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     assert [row["score"] for row in rows] == ["0.0", "0.0", "0.0"]
     assert rows[0]["assignment"] == "01_two_phase_commit"
     assert float(rows[0]["max_score"]) > 0
-    assert f"0/0  {tmp_path / 'class' / 'cem.py'} does not say which lesson it belongs to" in shown.output
+    assert (
+        f"could not be graded: {tmp_path / 'class' / 'cem.py'} does not say which lesson it belongs to" in shown.output
+    )
 
 
 @pytest.mark.long
@@ -162,15 +164,15 @@ def test_the_summary_has_points_in_columns_and_names_what_was_not_graded(tmp_pat
         hand_in(tmp_path / name, "x = 1\n")
     lines = sweep("submissions", tmp_path, "--workers", 1).stdout.splitlines()
     assert [line.partition("  0/0  ")[0] for line in lines[2:4]] == ["  adam", "  李娜"]
-    assert lines[5] == f"  adam  2023-11-14 22:13:20 UTC  {tmp_path / 'adam.py'}"
-    assert lines[8:] == [f"  not graded, no submission found in {tmp_path / name}" for name in ("bob", "essay.pdf")]
+    assert lines[2] == f"  adam  0/0  2023-11-14 22:13:20 UTC  {tmp_path / 'adam.py'}"
+    assert lines[8:] == [f"  - not graded, no submission found in {tmp_path / name}" for name in ("bob", "essay.pdf")]
 
 
 @pytest.mark.long
 def test_hidden_tests_count_and_a_submission_that_opens_them_is_named(tmp_path: Path) -> None:
     hidden = hand_in(tmp_path / "hidden.py", "def test_it_loads(exercise):\n    pass\n")
     shipped = find_lesson("00").read("exercise.py")
-    hand_in(tmp_path / "class" / "ada.py", f"{shipped}\ntry:\n    open({str(hidden)!r})\nexcept OSError:\n    pass\n")
+    hand_in(tmp_path / "class" / "ada.py", f"{shipped}\nopen({str(hidden)!r})\n")
     lines = sweep("submissions", tmp_path / "class", "--tests", hidden, "--workers", 1).stdout.splitlines()
     assert lines[2].startswith("  ada  1/")
-    assert lines[6:] == ["  ada: Look at this submission: it tried to open hidden.py"]
+    assert lines[4:] == ["To decide:", "  - ada: Look at this submission: it tried to open hidden.py"]

@@ -33,7 +33,7 @@ def test_neither_of_two_versions_is_uploaded_and_a_file_that_is_left_out_is_name
     for name in ("exercise.py", "exercise_2.py", "cy_final.py"):
         hand_in(Path("own", "cy", name), f"{SOLVED}# {name}")
     told = sweep("submissions", "own", "--workers", 1).output
-    assert told.count("not graded, because") == 2
+    assert told.count("a copy, not graded") == 2
     assert "cy_final.py" in told
 
 
@@ -41,7 +41,7 @@ def test_neither_of_two_versions_is_uploaded_and_a_file_that_is_left_out_is_name
 def test_a_late_submission_is_marked_and_keeps_its_points():
     download({"müllerjosé_LATE_7_9001_exercise.py": BLANK, "李娜_9_9002_exercise.py": BLANK})
     told = sweep("submissions", "all.zip", "--class", listed(GRADEBOOK), "--csv", "out.csv", "--workers", 1).output
-    assert [line.split()[0] for line in told.splitlines() if "as late" in line] == ["müllerjosé"]
+    assert [line.split()[0] for line in told.splitlines() if "(late, " in line] == ["müllerjosé"]
     rows = list(csv.DictReader(Path("out.csv").read_text(encoding="utf-8").splitlines()))
     assert [(row["late"], row["late_submission_penalty"]) for row in rows[:2]] == [("yes", "0.0"), ("", "0.0")]
     assert list(rows[0])[-1] == "late"

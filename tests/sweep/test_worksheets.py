@@ -162,8 +162,8 @@ def test_the_email_address_and_the_group_are_found_without_their_headings():
 
 
 def test_a_marker_is_not_taken_for_a_group():
-    rows, lines = uploaded(saved(columns_of("invented", "workflow")), ["Pat Ray (3)"])
-    assert (rows[1:], lines[-1]) == ([], "no grade to upload for Pat Ray (3)")
+    rows, _ = uploaded(saved(columns_of("invented", "workflow")), ["Pat Ray (3)"])
+    assert rows[1:] == []
 
 
 def test_known_headings_are_followed_when_columns_have_moved():

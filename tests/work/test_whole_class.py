@@ -1,7 +1,7 @@
 """Random classes, and random trips between two computers, keep the rules for rows, imports and packs.
 
-Real tests would take minutes for a class, so here each answer states its own points, and a stand-in grader reads them.
-test_round_trip.py has the real grader.
+Real tests would take minutes for a large class, so there each answer states its own points, and a stand-in grader reads
+them. The small class at the end has real answers and the real grader.
 """
 
 import csv
@@ -35,6 +35,8 @@ pytestmark = pytest.mark.long
 UNITS = {"two-phase-commit": "CountingCoordinator", "paxos": "ListeningProposer"}
 STUDENTS = {"101": "Ada Li", "102": "王伟", "103": "王伟", "104": "Bob Stone"}
 FULL = 5
+PRESCRIBED_NAMES = ["HW_1_{id}_{name}", "CS_425_{id}_{name}", "{name}_{id}_20270103_final", "hw1-0{id}-{name}"]
+FAILING_IMPORTS = ["from collections import Slip", "import os, Slip", "from colections import deque as Slip"]
 
 
 def write(book, exercise, number, chance):
@@ -96,6 +98,9 @@ def random_submission(number, home, chance):
     files["pack.json"] = json.dumps(json.loads(files["pack.json"]) | {"packed": time}).encode()
 
     name = f"upload{number}x"
+    if not has_one_lesson and chance.random() < 0.5:
+        name = chance.choice(PRESCRIBED_NAMES).format(name=STUDENTS[student], id=student) + f"_{name}"
+        signature = name  # Its ID tells namesakes apart.
     unzipped = {f"{name}/{path}": data for path, data in files.items()}
     forms = [files, unzipped, {"inner.zip": zipped(files)}]
     folder = home / "class" / chance.choice(["", "late", "late/monday"])
@@ -209,3 +214,63 @@ def test_carried_work_never_gets_worse_and_no_text_is_lost(first_seed, amount, t
             assert {name: number_of(here, name) for name in exercises} == expected, (seed, trip)
             assert here.passed == {name for name in exercises if points.get(expected[name]) == FULL}, (seed, trip)
             assert written <= all_numbers(here), (seed, trip)
+
+
+def carry(there, here, folder, chance):
+    form = chance.choice(["pack", "a pack for each lesson"])
+    folders = Folders(Preferences())
+    folders.choose(here)
+    with opened(hand_in(form, {there.lesson.name: there}, "ada", folder)) as work:
+        unpack(work, folders)
+
+
+def test_work_that_only_one_side_has_continued_arrives_unless_it_loses_a_pass(first_seed, amount, tmp_path):
+    exercises = ["ExclusiveLock", "FencedStore"]
+    for seed in range(first_seed, first_seed + amount(4, soak=60)):
+        chance = Random(seed)
+        computers = [start(find_lesson("locks"), tmp_path / str(seed) / name) for name in ("home", "school")]
+        for trip in range(1, 9):
+            there, here = chance.sample(computers, 2)
+            exercise = chance.choice(exercises)
+            write(there, exercise, trip, chance)
+            if chance.random() < 0.5:
+                store_verdict(there, exercise, chance.choice([1, 3, FULL]))
+            passed = here.passed
+            written = all_numbers(here) | {trip}
+            carry(there, here, tmp_path / str(seed) / str(trip), chance)
+            assert (passed <= here.passed, written <= all_numbers(here)) == (True, True), (seed, trip)
+            if not passed <= there.passed:
+                break  # The two copies have parted.
+            assert (here.text, number_of(here, exercise), here.passed) == (there.text, trip, there.passed), (seed, trip)
+
+
+# -- both, with the real grader --------------------------------------------------------------------------------------
+
+
+def test_a_slip_a_trip_and_a_prescribed_name_cost_only_the_exercise_with_the_slip(first_seed, amount, tmp_path):
+    lesson = find_lesson("ping")
+    exercises = [exercise.name for exercise in lesson.exercises]
+    Path("list.csv").write_text("Student ID,Name\n" + "\n".join(map(",".join, STUDENTS.items())), "utf-8")
+    for seed in range(first_seed, first_seed + amount(1, soak=10)):
+        chance = Random(seed)
+        folder = tmp_path / str(seed)
+        (folder / "class").mkdir(parents=True)
+        pattern = chance.choice(PRESCRIBED_NAMES)
+        expected = {}
+        for student in chance.sample(list(STUDENTS), 3):
+            home, school = (start(lesson, folder / student / place) for place in ("home", "school"))
+            write(home, chance.choice(exercises), 1, chance)
+            carry(home, school, folder / student / "out", chance)
+            text = f"{chance.choice(FAILING_IMPORTS)}\n{lesson.read('solution.py')}"
+            needing = chance.sample(exercises, chance.randint(0, 1))
+            for name in needing:
+                text = with_method(text, lesson, name, f"{method_in(text, name)}\ndef more(self):\n    return Slip\n")
+            school.write(text)
+            carry(school, home, folder / student / "back", chance)
+            file_name = pattern.format(id=student, name=STUDENTS[student])
+            (folder / "class" / f"{file_name}.zip").write_bytes(pack(home, STUDENTS[student]))
+            expected[student] = ["error" if name in needing else "pass" for name in exercises]
+
+        invoke("sweep", "submissions", str(folder / "class"), "--class", "list.csv", "--workers=1", "--json=marks.json")
+        rows = json.loads(Path("marks.json").read_bytes())["rows"]
+        assert {row.get("id"): [each["status"] for each in row["exercises"]] for row in rows} == expected, seed

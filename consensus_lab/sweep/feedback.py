@@ -1,0 +1,145 @@
+"""Writes a report for each row of a class, which the teacher can pass on to its student as it is.
+
+**A report has no path of the teacher's machine, and nothing of the hidden tests,** not even their points. A worker
+words each lesson while it has the results, so nothing is graded twice.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import json
+import os
+import re
+import sys
+import tempfile
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from consensus_lab.classroom.class_list import author
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.reports import Report, Result
+from consensus_lab.grading.workbook import writing
+from consensus_lab.language.escaping import escaped, one_line, shortened
+from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.remembered import recall
+from consensus_lab.sweep.work import Row
+from consensus_lab.whole_files import write_whole
+
+INDEX = ".consensus-lab-reports.json"
+"""Has the checksum of each report in a folder, so that the next sweep can tell them from the teacher's own files."""
+SIGNS = {"pass": "✓", "unjudged": "?"}
+MOST_DETAILS = 40  # lines of one failure
+LONGEST_NAME = 40  # characters of a student's name in that of a file
+
+
+# -- one lesson --------------------------------------------------------------------------------------------------------
+
+
+def lesson_report(lesson: Lesson, report: Report) -> str:
+    """The points of each exercise, with its first failure."""
+    visible = replace(report, results=tuple(result for result in report.results if not result.hidden))
+    points = tr("not judged") if visible.status == "unjudged" else visible.points
+    lines = [tr("{name}: {title}", name=lesson.name, title=points)]
+    if visible.results != report.results:
+        lines.append(tr("Hidden tests also count toward your grade. This report leaves them out."))
+    for results in visible.exercises.values():
+        lines += _exercise_lines(results)
+    lines += [f"  {note}" for note in visible.notes]
+    return _without_paths("\n".join(map(shortened, lines)), Path(report.submission).parent, lesson.folder)
+
+
+def _exercise_lines(results: tuple[Result, ...]) -> Iterator[str]:
+    earned = sum(result.earned for result in results)
+    points = sum(result.points for result in results)
+    name = tr("{name}: {title}", name=results[0].exercise, title=results[0].title)
+    first = next((result for result in results if result.status != "pass"), None)
+    sign = SIGNS.get(first.status if first else "pass", "✗")
+    yield f"  {sign} {earned:g}/{points:g}  {name}"
+    if first is None:
+        return
+    if not first.written and not earned:
+        yield "      " + tr("not begun")
+        return
+    if first.status == "fail":
+        yield "      " + tr("Test: {name}", name=first.name)
+    failure = first.shown._replace(difference=(), why_unsaved="")  # The difference would give the answer away.
+    for line in (failure.headline, *failure.details[:MOST_DETAILS]):
+        yield f"      {line}"
+
+
+def _without_paths(text: str, *folders: Path) -> str:
+    """Take the folders of this machine out of a text. A znode such as /app looks like one of them, and must stay."""
+    package = Path(__file__).parents[1]
+    places = [*folders, package, sys.prefix, sys.base_prefix, tempfile.gettempdir(), os.path.expanduser("~"), "."]
+    places += re.findall(rf"{re.escape(tempfile.gettempdir())}[/\\]consensus-lab-[\w-]+", text)  # The tests ran there.
+    roots = {spelled(str(place)) for place in places for spelled in (os.path.abspath, os.path.realpath)}
+    for root in sorted(roots, key=len, reverse=True):
+        depth = len(Path(root).parts) - 1
+        pattern = re.escape(root).replace(r"\\", r"\\+")  # Python doubles Windows's backslashes when it quotes a path.
+        if depth > 0:
+            text = re.sub(rf"{pattern}[/\\]+(?:[\w.-]+[/\\]+)*(?=[\w-]+\.\w)", "", text)  # A file keeps its name.
+        if depth > 1:
+            text = re.sub(pattern, "…", text)
+    return text
+
+
+def ungraded_report(submission: Row) -> str:
+    """Only the reader's reason is passed on, because that of the grader may quote the hidden tests."""
+    name = Path(submission["file"]).name
+    if "unreadable" in submission:
+        return _without_paths(submission["unreadable"].replace(submission["file"], name))
+    return tr("{file} could not be graded. Ask your teacher why.", file=name)
+
+
+# -- the folder of reports ---------------------------------------------------------------------------------------------
+
+
+def write_feedback(rows: list[Row], folder: Path) -> None:
+    """Write the report of each row, and note its file's name in the row as "feedback". Raises BadInput.
+
+    The reports of an earlier sweep are removed, since their points may be outdated. One that was edited stays.
+    """
+    with writing(folder):
+        folder.mkdir(parents=True, exist_ok=True)
+        earlier = recall(folder / INDEX) or {}
+        for file in folder.glob("*.txt"):
+            if file.name in earlier and earlier[file.name] == _checksum_of(file):
+                file.unlink()
+        checksums = {}
+        for number, row in enumerate(sorted(rows, key=lambda row: row["student"]), start=1):
+            file = _unused_file(folder, number, _addressee(row))
+            write_whole(file, escaped("\n".join(_lines_for(row))) + "\n")
+            checksums[file.name] = _checksum_of(file)
+            row["feedback"] = file.name
+        write_whole(folder / INDEX, json.dumps(checksums))
+
+
+def _checksum_of(file: Path) -> str:
+    return hashlib.sha256(file.read_bytes()).hexdigest()
+
+
+def _addressee(row: Row) -> str:
+    """The student as the class list has them, or else the name of the row."""
+    listed = " ".join(filter(None, (row.get(key) for key in ("id", "first_name", "last_name"))))
+    return listed or author(row["student"])
+
+
+def _unused_file(folder: Path, number: int, student: str) -> Path:
+    """The row's number decides the file. The student's letters and digits follow, only so that people can find it."""
+    encoding = sys.getfilesystemencoding()
+    spellable = student[:LONGEST_NAME].encode(encoding, "ignore").decode(encoding)
+    stem = "-".join([f"{number:03}", *re.findall(r"\w+", spellable)])
+    while os.path.lexists(folder / f"{stem}.txt"):
+        stem += "-new"
+    return folder / f"{stem}.txt"
+
+
+def _lines_for(row: Row) -> Iterator[str]:
+    yield one_line(_addressee(row))
+    if "units" in row and row["status"] == "unjudged":
+        yield tr("You have no mark yet, because some of your work was not judged.")
+    elif "units" in row:
+        yield tr("{score:g} of {max_score:g} points", score=row["score"], max_score=row["max_score"])
+        yield from (f"  {unit['score']:g}/{unit['max_score']:g}  {unit['unit']}" for unit in row["units"])
+    yield from ("", row.get("report", ""))

@@ -1,0 +1,75 @@
+"""One sweep gives the marks, the teacher's decisions, and a report for each student."""
+
+import csv
+import sys
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from consensus_lab.sweep import kinds
+from consensus_lab.sweep.feedback import write_feedback
+from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
+from tests.sweep.test_ownership import PING, single
+from tests.sweep.test_submissions import sweep
+
+HIDDEN = """
+def test_secret_failure(exercise):
+    assert False, "secret message"
+
+def test_secret_pass(exercise):
+    pass
+"""
+TELLS_PATHS = (
+    "\nimport os, consensus_lab\nraise ValueError(os.__file__, consensus_lab.__file__, __file__, os.getcwd())\n"
+)
+
+
+def reports():
+    return {file.name: file.read_text("utf-8") for file in Path("out").glob("*.txt")}
+
+
+@pytest.mark.long
+def test_a_report_has_the_failure_but_no_hidden_test_and_no_path(tmp_path, monkeypatch):
+    files = {
+        "ada_LATE_1_100_a.zip": single("Bob", PING + TELLS_PATHS),
+        "red_2_200_a.zip": single("Bob", PING.replace("Request(seat))", "Request(sead))", 1)),
+        "cy_3_300_a.zip": b"PK",
+    }
+    Path("list.csv").write_text("Name,Group\nAda,\nBob,Red\nCy,\nDi,Red\n")
+    Path("hidden.py").write_text(HIDDEN)
+    command = ["submissions", download(files).absolute(), "--class", "list.csv", "--tests", "hidden.py", "--workers", 1]
+    command += ["--csv", "g.csv", "--feedback", "out", "--resume", "results"]
+    shown = sweep(*command).stdout
+    assert shown.count("has the name of another student, Bob") == 1
+    assert "counts for Bob, Di" in shown
+
+    rows = {row["last_name"]: row for row in csv.DictReader(Path("g.csv").read_text().splitlines())}
+    assert list(rows["Ada"])[-4:] == ["files", "late", "name_in_pack", "feedback"]
+    written = reports()
+    texts = {name: written[row["feedback"]] for name, row in rows.items()}
+    assert (rows["Ada"]["score"], "9 of 9 points" in texts["Ada"], "ValueError" in texts["Ada"]) == ("10.0", True, True)
+    assert "name 'sead' is not defined" in texts["Di"]
+    assert "cannot read cy_3_300_a.zip" in texts["Cy"]
+    package = Path(kinds.__file__).parents[1]
+    for private in ("secret", "consensus-lab-", tmp_path, sys.base_prefix, package):
+        assert str(private) not in "".join(texts.values())
+
+    monkeypatch.setitem(kinds.KINDS, "submissions", replace(kinds.KINDS["submissions"], check=None))
+    sweep(*command)
+    assert reports() == written, "a resumed sweep has the reports without grading again"
+
+
+def test_no_name_leads_out_of_the_folder_or_onto_another_report(tmp_path):
+    names = ["../../x", "/etc/x", "C:\\x", "CON", "..", "", "ada", "Ada", "a\0\n\x1b[2J", "李" * 300]
+    rows = [{"student": name, "report": f"report {number}"} for number, name in enumerate(names)]
+    write_feedback(rows, Path("out"))
+    assert {file.parent.name for file in tmp_path.rglob("*.txt")} == {"out"}
+    assert [reports()[row["feedback"]].splitlines()[-1] for row in rows] == [row["report"] for row in rows]
+
+
+def test_the_next_sweep_removes_outdated_reports_but_not_the_teachers_words():
+    write_feedback([{"student": name, "report": "old"} for name in ("Ada", "Bob")], Path("out"))
+    Path("out/001-Ada.txt").write_text("Well done")
+    write_feedback([{"student": "Ada", "report": "new"}], Path("out"))
+    assert reports() == {"001-Ada.txt": "Well done", "001-Ada-new.txt": "Ada\n\nnew\n"}
