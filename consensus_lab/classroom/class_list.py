@@ -347,10 +347,17 @@ class Mention(NamedTuple):
     student: Student
     has_name: bool
     has_id: bool  # or a login with a digit
+    fits_all: bool  # false if another part of the file's name means somebody else
 
 
 def mention_in(file_name: str, students: Sequence[Student]) -> Mention | None:
     """Find the student in a file name that has other words, too. None unless all that it says fits exactly one."""
+    fitting = [mention for mention in mentions_in(file_name, students) if mention.fits_all]
+    return fitting[0] if len(fitting) == 1 else None
+
+
+def mentions_in(file_name: str, students: Sequence[Student]) -> list[Mention]:
+    """Find every student whom some consecutive words of a file name may mean."""
     words = WORD.findall(unicodedata.normalize("NFC", file_name))
     phrases: dict[range, list[Student]] = {}  # by the positions of their words
     for start, end in combinations(range(len(words) + 1), 2):
@@ -362,13 +369,14 @@ def mention_in(file_name: str, students: Sequence[Student]) -> Mention | None:
     found = [span for span in phrases if phrases[span]]
     # "Ada Li" must not also count as a mention of a student who is just called Li.
     longest = [span for span in found if not any(set(span) < set(other) for other in found)]
-    fitting = [student for student in students if longest and all(student in phrases[span] for span in longest)]
-    if len(fitting) != 1:
-        return None
-    student = fitting[0]
-    spellings = {letters("".join(words[span.start : span.stop])) for span in found if student in phrases[span]}
-    has_id = any(not spelling.isalpha() for spelling in spellings - student.names)
-    return Mention(student, has_name=bool(spellings & student.names), has_id=has_id)
+    mentions = []
+    for student in students:
+        fits = [student in phrases[span] for span in longest]
+        if any(fits):
+            spellings = {letters("".join(words[span.start : span.stop])) for span in found if student in phrases[span]}
+            has_id = any(not spelling.isalpha() for spelling in spellings - student.names)
+            mentions.append(Mention(student, bool(spellings & student.names), has_id, fits_all=all(fits)))
+    return mentions
 
 
 def candidates_for(label: str, students: Sequence[Student]) -> list[Student]:

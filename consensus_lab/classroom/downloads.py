@@ -18,7 +18,7 @@ from dataclasses import dataclass, field
 from itertools import count
 from pathlib import Path
 
-from consensus_lab.classroom.class_list import Student, mention_in, owners_of
+from consensus_lab.classroom.class_list import Student, mentions_in, owners_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.archives import (
@@ -62,8 +62,9 @@ class Uploader:
 
     name: str  # such as "Ada (17)"
     is_guess: bool = False  # whether nothing but the pattern of the file names says that there is such an uploader
-    named_student: str = ""  # the listed student in those names, if the guess was dropped
-    may_be_copy: bool = False  # whether only the end of those names has that student, as in a classmate's pack
+    named: tuple[Student, ...] = ()  # the listed students in those names, for whom the guess is dropped
+    is_clear: bool = False  # whether all that the names say fits one student
+    may_be_copy: bool = False  # whether they could still be the names of a classmate's files that were uploaded
 
 
 @dataclass
@@ -197,9 +198,12 @@ def _uploader_of(match: re.Match[str], students: Sequence[Student]) -> Uploader:
     if match.re is not PLAIN_CANVAS_NAME or owners_of(name, students):
         return Uploader(name)
     stem = match.string[: match.end("file")]
-    mention = mention_in(stem, students)
     # An uploader who has a student's name but not their number may be a namesake, so then only an ID will do.
-    if mention is None or (mention_in(match["name"], students) and not mention.has_id):
+    needs_id = bool(mentions_in(match["name"], students))
+    mentions = [mention for mention in mentions_in(stem, students) if mention.has_id or not needs_id]
+    if not mentions:
         return Uploader(name, is_guess=True)
-    is_named_before_file = mention_in(stem[: match.start("file")], students) is not None
-    return Uploader(name, is_guess=True, named_student=mention.student.label, may_be_copy=not is_named_before_file)
+    fitting = [mention.student for mention in mentions if mention.fits_all]
+    named = tuple(fitting or [mention.student for mention in mentions])
+    is_sure = len(fitting) == 1 and bool(mentions_in(stem[: match.start("file")], students))
+    return Uploader(name, is_guess=True, named=named, is_clear=len(fitting) == 1, may_be_copy=not is_sure)

@@ -5,6 +5,7 @@
 1. A *submission* is a pack, an export, a student's folder or a single file. Its gaps are never filled from another one.
 2. It belongs to its uploader in Moodle or Canvas, or else to the student of the class list after whom its file or
    folder is named, or else to the student in its pack.json. Without any of these, it keeps the name of its file.
+   A group's pack stays the group's if its file is named after a member.
 3. Only the files of one uploader are joined, and packs of single lessons that have the same name, and only if they
    share no lesson. A name that the class list has twice joins nothing.
 4. A guessed uploader (`classroom.downloads`) must fit the other evidence. Packs with different names are never joined
@@ -42,6 +43,8 @@ from consensus_lab.work.reader import may_be_work, read_work
 NAME_ENDING = re.compile(r"(\.json)?\.\w+$", re.IGNORECASE)  # Windows may have added .txt to the name of an export.
 PACK_ENDING = re.compile(r"-(consensus-lab|\d\d_[a-z_]+)( ?\(\d+\))?$")
 """What packing adds to a student's name, and a browser to a second download, as in "Ada-Li-consensus-lab (1)"."""
+LONG_ID = 5
+"""An ID with so many characters is unlikely to be a year or the number of a course."""
 
 
 @dataclass(eq=False)
@@ -128,7 +131,7 @@ class Collector:
                 with_sure_file.update(owners)
         for submission in self._found:
             uploader = submission.uploader
-            if uploader and uploader.named_student:
+            if uploader and uploader.named:
                 surer = with_sure_file if uploader.may_be_copy else with_upload
                 if surer.intersection(owners_of(submission.student, self.students)):
                     submission.student = uploader.name
@@ -203,19 +206,24 @@ class Collector:
         return len(students_called(name, self.students)) == 1
 
     def _student_of(self, entry: Path, name_in_pack: str = "") -> str:
+        # If the file's name and the pack agree, the pack's name is used: it is as it was typed, or it is their group's.
+        in_pack = set(owners_of(_row_name(name_in_pack), self.students))
         uploader = self.downloads.uploaders.get(entry)
         if uploader:
-            return uploader.named_student or uploader.name
+            # One student's packs and other files must all get the same name, so that they can be joined.
+            if in_pack.intersection(uploader.named) and (len(in_pack) > 1 or not uploader.is_clear):
+                return _row_name(name_in_pack)
+            return uploader.named[0].label if uploader.is_clear else uploader.name
         file_name = PACK_ENDING.sub("", _name_of(entry))
         mention = None if self._is_listed(file_name) else mention_in(file_name, self.students)
         if mention and mention.has_name and mention.has_id:  # Among other words, either one alone may be chance.
             file_name = mention.student.label
-        if students_called(file_name, self.students) == students_called(name_in_pack, self.students):
-            file_name = name_in_pack  # They agree, and the pack has the name as it was typed.
-        for name in (file_name, name_in_pack):
-            if self._is_listed(name):
-                # In the name of a row, a number in parentheses is that of Moodle or Canvas, and not a student ID.
-                return author(re.sub(r" ?\((\w+)\)$", r" \1", name))
+        if self._is_listed(file_name) and in_pack.isdisjoint(students_called(file_name, self.students)):
+            return _row_name(file_name)
+        if in_pack:
+            return _row_name(name_in_pack)
+        if mention and mention.has_id and len(mention.student.id) >= LONG_ID:
+            return mention.student.label
         return author(name_in_pack or _name_of(entry))
 
     # -- the submissions in an entry -----------------------------------------------------------------------------------
@@ -294,6 +302,11 @@ class Collector:
             else:
                 self.left_out |= dict.fromkeys(each.sources, each.student)
         return kept
+
+
+def _row_name(name: str) -> str:
+    """In the name of a row, a number in parentheses is that of Moodle or Canvas, and not a student ID."""
+    return author(re.sub(r" ?\((\w+)\)$", r" \1", name))
 
 
 def _name_of(entry: Path) -> str:

@@ -42,7 +42,7 @@ from consensus_lab.grading.workbook import writing
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
-from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.language.sentences import in_clauses, language, tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.script_runner import CannotStart, switched_on
 from consensus_lab.scenarios.targets import cast_of
@@ -253,7 +253,8 @@ def submissions(
         stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
         ungraded = stored_results.left(everyone, needs_reports=bool(feedback)) if stored_results else everyone
         options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
-        by_file = run_sweep(Work("submissions", settings), ungraded, options, stored_results)
+        work = Work("submissions", settings | {"language": language()})
+        by_file = run_sweep(work, ungraded, options, stored_results)
         everyone.annotate(by_file.tally.rows, students)
         sweep = by_student(by_file, everyone, units) if units else by_file
         # Match the results with the class list, to find the students who have no result.

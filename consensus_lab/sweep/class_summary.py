@@ -78,7 +78,7 @@ def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
     for row in rows:
         student = shortened(author(row["student"]))
         if "name_in_pack" in row:
-            sentence = "the pack of {student} has the name of another student, {name}: {file}"
+            sentence = "{file} is listed under {student}, but its pack has the name of another student, {name}"
             yield tr(sentence, student=student, name=row["name_in_pack"], file=row["file"])
         if "suspicious" in row:
             yield f"{student}: {row['suspicious']}"

@@ -43,9 +43,10 @@ def lesson_report(lesson: Lesson, report: Report) -> str:
     lines = [tr("{name}: {title}", name=lesson.name, title=points)]
     if visible.results != report.results:
         lines.append(tr("Hidden tests also count toward your grade. This report leaves them out."))
+    lines += [f"  {warning}" for warning in visible.warnings]  # A misspelled import may explain the failures below.
     for results in visible.exercises.values():
         lines += _exercise_lines(results)
-    lines += [f"  {note}" for note in visible.notes]
+    lines += [f"  {note}" for note in visible.notes if note not in visible.warnings]
     return _without_paths("\n".join(map(shortened, lines)), Path(report.submission).parent, lesson.folder)
 
 
@@ -62,7 +63,7 @@ def _exercise_lines(results: tuple[Result, ...]) -> Iterator[str]:
         yield "      " + tr("not begun")
         return
     if first.status == "fail":
-        yield "      " + tr("Test: {name}", name=first.name)
+        yield "      " + tr("Test: {name}", name=f"{first.number} {first.name}")
     failure = first.shown._replace(difference=(), why_unsaved="")  # The difference would give the answer away.
     for line in (failure.headline, *failure.details[:MOST_DETAILS]):
         yield f"      {line}"
@@ -121,8 +122,9 @@ def _checksum_of(file: Path) -> str:
 
 def _addressee(row: Row) -> str:
     """The student as the class list has them, or else the name of the row."""
-    listed = " ".join(filter(None, (row.get(key) for key in ("id", "first_name", "last_name"))))
-    return listed or author(row["student"])
+    if not row.get("id"):
+        return author(row["student"])  # In a download, this has the number that tells namesakes apart.
+    return " ".join(filter(None, (row.get(key) for key in ("id", "first_name", "last_name"))))
 
 
 def _unused_file(folder: Path, number: int, student: str) -> Path:
@@ -137,6 +139,8 @@ def _unused_file(folder: Path, number: int, student: str) -> Path:
 
 def _lines_for(row: Row) -> Iterator[str]:
     yield one_line(_addressee(row))
+    if "undecided_for" in row:
+        yield tr("This is one of your several submissions, so these points do not count yet.")
     if "units" in row and row["status"] == "unjudged":
         yield tr("You have no mark yet, because some of your work was not judged.")
     elif "units" in row:

@@ -13,6 +13,7 @@ import tempfile
 import time
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import contextmanager
 from copy import deepcopy
 from dataclasses import dataclass
 from functools import cache, partial
@@ -35,8 +36,9 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.catalogue import choose, temporary_choice
 from consensus_lab.language.escaping import shortened
-from consensus_lab.language.sentences import tr
+from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.catalogue import protocol
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -257,7 +259,7 @@ def grade_submission(common: Row, submission: Row) -> Tally:
     row = {name: submission[name] for name in ("student", "file", "timestamp")}
     row["exercises"] = []
     # The hidden tests get a separate folder, so that they do not lie beside the student's code.
-    with _temporary_folder() as student_folder, _temporary_folder() as tests_folder:
+    with _in_language_of(common), _temporary_folder() as student_folder, _temporary_folder() as tests_folder:
         hidden_tests = None
         if "tests" in common and not selected_tests:
             hidden_tests = Path(tests_folder) / "hidden_tests.py"
@@ -295,6 +297,18 @@ def grade_submission(common: Row, submission: Row) -> Tally:
         row["status"] = counted_report.status
         row["report"] = lesson_report(workbook.lesson, counted_report)
         return _tally_of_student(row, _with_real_names(_first_error(counted_report), answers_file, submission))
+
+
+@contextmanager
+def _in_language_of(common: Row) -> Iterator[None]:
+    """A worker starts in English, but a student's report must be in the language of the teacher's command."""
+    wanted = common.get("language", language())
+    if wanted == language():
+        yield
+        return
+    with temporary_choice():
+        choose(wanted)
+        yield
 
 
 def _with_real_names(text: str, answers_file: Path, submission: Row) -> str:

@@ -19,7 +19,7 @@ DOCUMENTS = [README, CONTRIBUTING, *GUIDES, *sorted(PAGES.glob("*.md")), *sorted
 PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
 PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
 """A folder or a file with at least one slash. A story's name, such as zab/normal, is neither."""
-OF_THE_READER = ("class/", "raft/", "my_raft/", "primary_backup/")
+OF_THE_READER = ("class/", "feedback/", "raft/", "my_raft/", "primary_backup/")
 """Folders that the reader makes."""
 
 each_document = pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: path.relative_to(REPO).as_posix())

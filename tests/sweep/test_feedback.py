@@ -9,6 +9,7 @@ import pytest
 
 from consensus_lab.sweep import kinds
 from consensus_lab.sweep.feedback import write_feedback
+from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_ownership import PING, single
 from tests.sweep.test_submissions import sweep
@@ -58,6 +59,14 @@ def test_a_report_has_the_failure_but_no_hidden_test_and_no_path(tmp_path, monke
     monkeypatch.setitem(kinds.KINDS, "submissions", replace(kinds.KINDS["submissions"], check=None))
     sweep(*command)
     assert reports() == written, "a resumed sweep has the reports without grading again"
+
+
+@pytest.mark.long
+def test_other_processes_write_the_reports_in_the_teachers_language():
+    Path("ada.py").write_text(PING, "utf-8")
+    invoke("--lang", "zh", "sweep", "submissions", "ada.py", "--workers", "2", "--feedback", "out")
+    (report,) = reports().values()
+    assert ("分" in report, "points" in report) == (True, False)
 
 
 def test_no_name_leads_out_of_the_folder_or_onto_another_report(tmp_path):

@@ -112,7 +112,7 @@ def owners_of_files(names, students=ROSTER):
         {"HW_1_2027001_Ada_Li.zip": "2027001", "HW_1_2027002_Bob.zip": "2027002", "HW_1_2027009_Cy.zip": ""},
         {"CS_425_2027002_Robert.zip": "2027002", "Li_27003_20270103_final.zip": "27003"},
         {"hw1-2027002-bob.zip": "2027002", "lab 27003.zip": "2027001"},
-        {"HW_1_2027001_Bob.zip": ""},
+        {"HW_1_27003_Bob.zip": "", "HW_1_2027002_Ada_Li.zip": "2027001"},
         {"HW_1_0027003_Li.zip": "27003", "HW_1_0456_Wei.zip": "0456", "HW_1_456_Wei.zip": ""},
         {"0027003.zip": "27003"},
         {"bob_12_9001_2027001.zip": "2027002", "red_12_9002_2027001.zip": "2027002"},
@@ -125,6 +125,23 @@ def owners_of_files(names, students=ROSTER):
 )
 def test_a_guess_from_a_file_name_must_fit_the_class_list(files):
     assert owners_of_files(files) == list(files.values())
+
+
+@pytest.mark.parametrize(
+    ("file", "name_in_pack", "owners"),
+    [
+        ("HW_1_27001_27002_Red.zip", "Red", ["Ada", "Bob"]),
+        ("HW_1_27001_Ada.zip", "Red", ["Ada", "Bob"]),
+        ("27002.zip", "Red", ["Ada", "Bob"]),
+        ("27003.zip", "Red", ["Cy"]),
+        ("HW1_27002_Bobby.zip", "Bobby", ["Bob"]),
+    ],
+)
+def test_a_group_or_a_nickname_in_a_pack_is_weighed_against_the_file_name(file, name_in_pack, owners):
+    students = [Student("Ada", "27001", group="Red"), Student("Bob", "27002", group="Red"), Student("Cy", "27003")]
+    Path(file).write_bytes(single(name_in_pack, PING))
+    (row,) = found_in(Path(), students=students).rows
+    assert [student.name for student in owners_of(row["student"], students)] == owners
 
 
 @pytest.mark.parametrize("text", [PING, PAXOS], ids=["equal answers", "another lesson"])
