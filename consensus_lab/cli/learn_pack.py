@@ -15,7 +15,6 @@ from consensus_lab.cli.grade_report import indented, offer_absent_exercises, pri
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
-from consensus_lab.grading.runner.imports import import_from_source
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
@@ -136,8 +135,8 @@ def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
 
 def _check_by_loading(packed: Workbook) -> list[str]:
     """Return a warning of each part that does not load. In this scratch copy, such a part also loses its pass."""
-    if packed.lesson.modules:
-        import_from_source(str(packed.lesson.folder))
+    for module in packed.lesson.modules:  # The grader has these, too.
+        write_whole(packed.exercise.with_name(module), packed.lesson.read(module))
     notes, remainder = progress.check_by_loading(packed.lesson.name, packed.exercise)
     if remainder is None or not packed.can_run(remainder):
         packed.remember(passed=[])

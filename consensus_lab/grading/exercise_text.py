@@ -274,7 +274,7 @@ def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder
     blamed: dict[Block, Flaw] = {}
     for block in blocks:
         known_flaw = next((flaw for flaw in known_flaws if flaw.line - 1 in block.rows and not flaw.alias), None)
-        flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known)
+        flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known, skips_hints=bool(known_flaws))
         if flaw is not None:
             blamed[block] = flaw
     flaws = tuple(sorted([*failed_imports.values(), *blamed.values()], key=lambda flaw: flaw.line))
@@ -301,7 +301,33 @@ def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder
             if block not in blamed and missing & {block.name, *needed}:
                 blamed[block] = cause
                 waiting.append((names[block], cause))
-    return Remainder(_with_blocks_replaced(text, dict.fromkeys(blamed, "")), flaws, lost)
+    text = _with_blocks_replaced(text, dict.fromkeys(blamed, ""))
+    return Remainder(_with_hints_quoted(text, provided, set(lost)), flaws, lost)
+
+
+def _type_hints(tree: ast.AST) -> set[ast.expr]:
+    """The annotations in functions that fit on one line. Unlike those of a class's fields, they have no effect."""
+    hints = set()
+    for function in ast.walk(tree):
+        if isinstance(function, Function):
+            hints.add(function.returns)
+            hints.update(node.annotation for node in ast.walk(function) if isinstance(node, ast.arg | ast.AnnAssign))
+    return {hint for hint in hints if hint is not None and hint.lineno == hint.end_lineno}
+
+
+def _with_hints_quoted(text: str, provided: set[str], lost: set[str]) -> str:
+    """Put quotes around each type hint that uses a missing name, since Python before 3.14 would look that name up."""
+    if syntax_error_in(text):
+        return text
+    lines = lines_of(text)
+    for hint in sorted(_type_hints(_tree_of(text)), key=lambda hint: hint.col_offset, reverse=True):
+        names = _used_names(hint)
+        if names & lost or not ("*" in provided or names <= provided):
+            line = lines[hint.lineno - 1].encode(errors="replace")  # The parser counts columns in bytes.
+            before = line[: hint.col_offset].decode()
+            after = line[hint.end_col_offset :].decode()
+            lines[hint.lineno - 1] = f"{before}{ast.unparse(hint)!r}{after}"
+    return "".join(lines)
 
 
 def _with_blocks_replaced(text: str, replacements: Mapping[Block, str]) -> str:
@@ -354,8 +380,8 @@ def _import_in(block: Block) -> ast.Import | ast.ImportFrom | None:
 
 
 def _global_names(tree: ast.AST) -> set[str]:
-    """The names that a statement uses, without the parameters and local variables of its functions."""
-    local_uses = set()
+    """The names that a statement uses, without the type hints, parameters and local variables of its functions."""
+    local_uses = {node for hint in _type_hints(tree) for node in ast.walk(hint)}
     for function in ast.walk(tree):
         if isinstance(function, Function):
             body = ast.Module(function.body, [])
@@ -397,13 +423,16 @@ def _syntax_flaw(block: Block) -> Flaw | None:
     return Flaw(block.name, line, lines_of(block.source)[line - 1 - block.rows.start].strip(), error)
 
 
-def _unknown_name(block: Block, known: set[str]) -> Flaw | None:
-    """Find a name that is looked up during loading and is defined nowhere, such as `self` outside of a method."""
+def _unknown_name(block: Block, known: set[str], *, skips_hints: bool) -> Flaw | None:
+    """Find a name that is looked up during loading and is defined nowhere, such as `self` outside of a method.
+
+    Once loading has failed, the caller `skips_hints`, because their names may be those of a misspelled import.
+    """
     if "*" in known:  # `from helpers import *` may define any name.
         return None
     tree = _tree_of(block.source)
     defined = known | _names_bound_in(tree)
-    evaluates_annotations = "annotations" not in known and sys.version_info < (3, 14)
+    evaluates_annotations = not skips_hints and "annotations" not in known and sys.version_info < (3, 14)
     for name in _looked_up_on_loading(tree, evaluates_annotations):
         if name.id not in defined and not name.id.startswith("__"):
             error = NameError(f"name {name.id!r} is not defined", name=name.id)

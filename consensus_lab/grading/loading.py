@@ -12,14 +12,15 @@ from types import ModuleType
 from typing import NamedTuple
 
 from consensus_lab.grading.exercise_text import Flaw, Remainder, flaw_on_loading, set_aside_broken
-from consensus_lab.grading.workbook import Workbook
+from consensus_lab.grading.workbook import RUNNABLE, Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import MODULES
 
-LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)
+LOADING_SECONDS = 5.0
+"""The CPU time for one attempt. The grader allows less, but it has already imported the lesson's libraries."""
 MOST_FLAWS = 20
 """Each failing statement takes another attempt to load the file, so we give up after this many."""
 
@@ -29,14 +30,14 @@ class Loaded(NamedTuple):
     remainder: Remainder
 
 
-def load_remainder(path: Path, seconds: float = LOADING) -> Loaded:
-    """Load as much of a file as possible, with this time for each attempt. Raises BadInput if that is nothing."""
+def load_remainder(path: Path) -> Loaded:
+    """Load as much of a file as possible. Raises BadInput if that is nothing."""
     text = read_text(path)
     flaws: list[Flaw] = []
     while True:
         remainder = set_aside_broken(text, tuple(flaws))
         try:
-            with unnoticed(), time_limit(seconds):
+            with unnoticed(), time_limit(LOADING_SECONDS):
                 return Loaded(MODULES.run_text(remainder.text, path, path.parent), remainder)
         except BadInput as error:
             flaw = flaw_on_loading(remainder.text, failed_line(error, path), str(error))
@@ -45,14 +46,14 @@ def load_remainder(path: Path, seconds: float = LOADING) -> Loaded:
             flaws.append(flaw)
 
 
-def loadable(book: Workbook, exercise: str = "") -> Workbook:
+def loadable(book: Workbook, exercise: str = "", folder_name: str = RUNNABLE) -> Workbook:
     """The file or the copy that the grader runs. Raises BadInput.
 
     If the `exercise` itself does not load, this is the student's file, so that whoever loads it reports the error.
     """
     remainder = load_remainder(book.exercise).remainder
     if remainder.flaws and exercise not in remainder.lost and book.can_run(remainder):
-        return book.copy_with(remainder.text)
+        return book.copy_with(remainder.text, folder_name=folder_name)
     return book
 
 

@@ -446,13 +446,13 @@ class Workbook:
         needed = DEFINED.findall(self.lesson.read("exercise.py")) if self.lesson.is_project else []
         return all(name not in remainder.lost and name in remainder.text for name in needed)
 
-    def copy_with(self, text: str, secret_files: Sequence[Path] = ()) -> Workbook:
+    def copy_with(self, text: str, secret_files: Sequence[Path] = (), folder_name: str = RUNNABLE) -> Workbook:
         """A copy that has this text, under the same name. Raises BadInput.
 
         The modules and stories beside the file are copied with it, except for solutions and the `secret_files`.
         """
         secrets = {file.resolve() for file in secret_files}
-        folder = self.traces / RUNNABLE
+        folder = self.traces / folder_name
         with writing(folder):
             neighbors = {handed_in_as(name): file for name, file in used_files(self.lesson, self.exercise).items()}
             for file in self.exercise.parent.iterdir():

@@ -133,7 +133,10 @@ class UserModules(Loader):
             del sys.modules[name]
             if isinstance(error, BadInput):  # it comes from a file that this one imports, and names that file
                 raise
-            sentence = f"{path}{line_of(error, file)}: {type(error).__name__}: {error_text(error)}"
+            place = f"{path}{line_of(error, file)}"
+            if isinstance(error, SyntaxError) and error.filename and error.lineno and os.path.isfile(error.filename):
+                place = f"{error.filename}, line {error.lineno}"  # It may be in a module that Python has imported.
+            sentence = f"{place}: {type(error).__name__}: {error_text(error)}"
             raise BadInput(explained(sentence, error)) from error
         finally:
             self._running.pop()

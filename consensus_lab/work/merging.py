@@ -33,7 +33,8 @@ from consensus_lab.work.written import answered, has_work, rule_names
 
 ADDED = "Added to your answers in {file}: {names}."
 CONTINUED = "The imported work continues {file}, so it was taken whole."
-KEPT = "Your earlier version is kept in {place}."
+KEPT = "Yours is kept in {place}."
+UNTESTED = "Test {names} again, because the code has changed since the last pass."
 OUTDATED = "{file} stays as it is, because it continues the imported work. That earlier version is kept in {place}."
 REPLACED = (
     "In {file}, the imported version of {names} did better in its tests, so it replaced yours. "
@@ -64,6 +65,10 @@ class Copy:
     last_failed: frozenset[str] = frozenset()  # those that failed when they were last tested, likewise
     ancestors: Sequence[Fingerprint] = ()
 
+    @property
+    def passed(self) -> list[str]:
+        return [name for name, verdict in self.verdicts.items() if verdict.passed]
+
     @classmethod
     def of(cls, book: Workbook) -> Copy:
         """Raises BadInput."""
@@ -88,6 +93,7 @@ class Merged(NamedTuple):
     stayed: Sequence[str] = ()
     blocked: Sequence[str] = ()  # The imported answer is better, but it cannot stand beside the local ones.
     continuation: Literal["ours", "theirs", ""] = ""  # the copy that is the result because it continues the other
+    untested: Sequence[str] = ()  # These had passed here, and the continuation has edited code that they run.
     ancestors: Sequence[Fingerprint] = ()  # those of the result
 
     def sentences(self, lesson: Lesson, file: str, place_of_ours: str, place_of_theirs: str) -> Iterator[str]:
@@ -98,6 +104,8 @@ class Merged(NamedTuple):
             yield tr(CONTINUED, file=file)
             if place_of_ours:
                 yield tr(KEPT, place=place_of_ours)
+        if self.untested:
+            yield tr(UNTESTED, names=rule_names(lesson, self.untested))
         if self.added:
             yield tr(ADDED, file=file, names=rule_names(lesson, self.added))
         if self.replaced:
@@ -130,7 +138,9 @@ def _chosen(lesson: Lesson, steps: Sequence[Step], ours: Copy, theirs: Copy) -> 
     # By rule 1, a continuation in which an answer was reset does not erase that answer.
     if set(our_answers) <= set(their_answers) and _continues(lesson, theirs, ours):
         files = _continued_project(ours, theirs) if lesson.is_project else their_files
-        return Merged(files, continuation="" if files == ours.files else "theirs")
+        unconfirmed = [name for name in ours.passed if name not in theirs.verdicts]
+        untested = [name for name in unconfirmed if not is_tested_alike(lesson, name, ours.files, files)]
+        return Merged(files, continuation="" if files == ours.files else "theirs", untested=untested)
     if set(their_answers) <= set(our_answers) and _continues(lesson, ours, theirs):
         return Merged(ours.files, continuation="ours")
     if our_answers and their_answers:
@@ -144,8 +154,7 @@ def _continues(lesson: Lesson, later: Copy, earlier: Copy) -> bool:
     """Whether one copy was continued from another, and loses none of its passes."""
     if ancestor_with(earlier.files, later.ancestors) is None:
         return False
-    passes = [name for name, verdict in earlier.verdicts.items() if verdict.passed]
-    return all(_keeps_pass(lesson, name, later, earlier) for name in passes)
+    return all(_keeps_pass(lesson, name, later, earlier) for name in earlier.passed)
 
 
 def _keeps_pass(lesson: Lesson, exercise: str, later: Copy, earlier: Copy) -> bool:
@@ -224,10 +233,12 @@ def _merged_by_exercise(
                 taken.remove(name)
                 break
         else:
+            modules = [name for name, text in ours.files.items() if name != ANSWERS and files[name] != text]
+            replaced = [name for name in taken if name in our_answers]
             return Merged(
                 files,
                 added=[name for name in taken if name not in our_answers],
-                replaced=[name for name in taken if name in our_answers],
+                replaced=[*replaced, *modules] if replaced else [],
                 stayed=[name for name in differing if name not in better],
                 blocked=[name for name in better if name not in taken],
             )

@@ -18,8 +18,6 @@ COST_OF_HALF_WRITTEN = (
     "An exercise that needs such code earns no points, and the others keep theirs. With a grader older than 0.11.0, "
     "the whole file may earn none."
 )
-LOADING_SECONDS = 5.0
-"""More than the grader allows, because this process may not have imported the lesson's libraries yet."""
 
 
 class Count(NamedTuple):
@@ -62,7 +60,7 @@ class LoadingCheck(NamedTuple):
 def check_by_loading(lesson: str, file: Path) -> LoadingCheck:
     """Load the scratch copy of a file that is about to be handed in. The notes name its folder after the lesson."""
     try:
-        remainder = load_remainder(file, LOADING_SECONDS).remainder
+        remainder = load_remainder(file).remainder
         notes = half_written_notes(lesson, read_text(file), remainder)
     except BadInput as error:
         remainder = None

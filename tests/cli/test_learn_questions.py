@@ -68,7 +68,7 @@ def test_choices_are_there_at_the_next_start_and_count_for_credit(session: Learn
 
 
 def test_right_choices_do_not_hide_that_the_file_does_not_load(session: LearnSession):
-    session.book.write(f"{session.book.text}\nimport no_such_module\n")
+    session.book.write(f"{session.book.text}\nPrediction = __import__('no_such_module')\n")
     assert "ModuleNotFoundError" in press(session, "anbncnd")
 
 

@@ -49,6 +49,14 @@ def test_pytests_own_process_loads_the_other_exercises(tmp_path, slip):
     assert [name for name in (FIRST, SECOND, THIRD) if hasattr(module, name)] == [FIRST, THIRD]
 
 
+@pytest.mark.parametrize("slip", ["kernal import Context", "kernel import Contxt", "kernel imprt Context"])
+def test_no_exercise_needs_a_name_that_is_only_in_its_type_hints(tmp_path, slip):
+    book = solved(tmp_path, "def more(self, 座位: Context) -> list[Context]:\n    seen: Context = 1\n")
+    book.write(book.text.replace("kernel import Context", slip))
+    module = load_for(FIRST, book.exercise)
+    assert all(hasattr(module, name) for name in (FIRST, SECOND, THIRD))
+
+
 @pytest.mark.soak(in_ci=["one name of several", "a module of the student's"], covering="two slips, and another file")
 @pytest.mark.parametrize("slip", SLIPS)
 def test_the_grader_names_the_line_and_grades_the_others(tmp_path, slip):
@@ -70,9 +78,11 @@ def test_a_failure_beside_a_failing_import_can_be_repeated():
 @pytest.mark.long
 def test_a_project_keeps_its_points_beside_an_import_that_it_does_not_need():
     project = find_lesson("commit")
-    start(project, Path(project.name)).write(project.read("solution.py") + "\nfrom collections import Set\n")
+    start(project, Path(project.name)).write(project.read("solution.py") + "\nimport helpers\n")
+    Path(project.name, "helpers.py").write_text("def half(\n")
     shown = invoke("grade", project.name, "1")
-    assert (shown.exit_code, "✗" in shown.output, "ImportError" in shown.output) == (0, False, True)
+    assert (shown.exit_code, "✗" in shown.output) == (0, False)
+    assert "helpers.py,line1:SyntaxError" in "".join(shown.output.split())
 
 
 @pytest.mark.long

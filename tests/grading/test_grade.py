@@ -145,21 +145,15 @@ def test_partial_credit_is_kept_though_the_test_fails(report: Report):
         ("1 / 0", "submission.py, line 1: ZeroDivisionError: division by zero"),
         ("import nothing_of_that_name", "No module named 'nothing_of_that_name'"),
         ("raise SystemExit(0)", "SystemExit: 0"),
+        ("def (", "submission.py, line 1: SyntaxError"),
     ],
 )
-def test_a_file_that_does_not_run_is_an_error_and_every_test_is_listed(tiny: Lesson, damage: str, said: str):
+def test_a_statement_that_no_exercise_needs_costs_no_points_but_is_named(tiny: Lesson, damage: str, said: str):
     report = graded(tiny, "return n", before=damage)
-    assert (report.status, report.score, report.max_score) == ("error", 0.0, 6.0)
-    assert statuses(report) == ["error"] * 3
-    assert len(report.errors) == 1
-    assert said in report.errors[0]
-    assert "Traceback" not in report.errors[0]
-
-
-def test_a_syntax_error_that_no_exercise_needs_costs_no_points_but_is_named(tiny: Lesson):
-    report = graded(tiny, "return n", before="def (")
-    assert report.status == "pass"
-    assert "submission.py, line 1: SyntaxError" in report.notes[0]
+    assert (report.status, report.score) == ("pass", 6.0)
+    (note,) = report.notes
+    assert said in note
+    assert "Traceback" not in note
 
 
 def test_a_class_that_was_renamed_is_missed_by_name(tiny: Lesson):
@@ -449,8 +443,8 @@ def test_the_coverage_of_a_lessons_tests_is_shown_on_request(tmp_path: Path):
 
 @pytest.mark.soak(in_ci=["except"], covering="the handler that catches everything")
 @pytest.mark.parametrize("handler", ["except", "except Exception"])
-def test_a_file_that_never_ends_loading_is_an_error_even_with_a_broad_handler(tiny: Lesson, handler: str):
+def test_a_statement_that_never_ends_is_set_aside_even_with_a_broad_handler(tiny: Lesson, handler: str):
     stubborn = f"def spin():\n    while True: pass\nwhile True:\n    try: spin()\n    {handler}: pass"
     report = graded(tiny, "return n", before=stubborn)
-    assert statuses(report) == ["error"] * 3
-    assert "submission.py, line 2: TimeLimit: it ran for 2 seconds" in report.errors[0]
+    assert statuses(report) == ["pass"] * 3
+    assert "submission.py, line 2: TimeLimit: it ran for 2 seconds" in report.notes[0]

@@ -98,7 +98,7 @@ def test_a_new_helper_comes_home_and_the_old_pack_does_not_take_it_away():
     old_pack = pack(home, "Ada")
     take(old_pack, campus)
     write(campus, "ExclusiveLock")
-    carry(campus, home)
+    assert "Test takes again" in carry(campus, home)
     assert home.versions == campus.versions
     assert "stays as it is" in take(old_pack, home)
     assert home.versions == campus.versions

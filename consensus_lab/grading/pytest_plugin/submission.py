@@ -15,7 +15,7 @@ from consensus_lab.grading.admission import Remedies, remedies_for
 from consensus_lab.grading.credit.signed_log import Orders
 from consensus_lab.grading.findings import NotWritten
 from consensus_lab.grading.lessons import DEFINED, Lesson
-from consensus_lab.grading.loading import LOADING, load_remainder
+from consensus_lab.grading.loading import load_remainder
 from consensus_lab.grading.projects.guards import GUARDS
 from consensus_lab.grading.projects.used_files import handed_in_as, used_file
 from consensus_lab.grading.promises.common_errors import missing_rule
@@ -26,6 +26,7 @@ from consensus_lab.scenarios.time_limit import in_browser, time_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import load_module
 
+LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)
 NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"
 NO_FILE = (
     "This stage needs your file from lesson {lesson}. Keep that lesson's folder next to this one, or copy its "

@@ -97,13 +97,15 @@ class Examiner:
 
 def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
     """The first failure with its picture, or else the notes, what the rule has printed, and the passed tests."""
-    failure = verdict.failure
-    if failure is not None:
-        return _failure_sheet(failure, book, width)
-    sheet = Sheet().say(verdict.trouble, width, "amber")
-    warnings = verdict.report.warnings if verdict.report else ()
-    for sentence in (*verdict.shortcomings, *warnings):
-        sheet.say(without_folder(sentence, book), width, "amber")
+    sheet = Sheet()
+    # A step's editor does not show the imports, and a misspelled one may be the cause of the failure.
+    for warning in verdict.report.warnings if verdict.report else ():
+        sheet.say(without_folder(warning, book), width, "amber")
+    if verdict.failure is not None:
+        return sheet.add(_failure_sheet(verdict.failure, book, width))
+    sheet.say(verdict.trouble, width, "amber")
+    for sentence in verdict.shortcomings:
+        sheet.say(sentence, width, "amber")
         sheet.lines.append([])
     if verdict.has_passed and verdict.printed:
         lines = verdict.printed.splitlines()

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import python_command
@@ -144,6 +145,8 @@ def _answer(lesson: Lesson, step: Step, request: dict[str, Any]) -> bytes:
     file = Path(request["rule"])
     try:
         with unnoticed():
+            # The tests are running meanwhile, and may be writing a copy of their own.
+            file = loadable(Workbook(lesson, file), step.exercise, folder_name="replayed").exercise
             with time_limit(IMPORT_SECONDS):
                 load_module(file)
             if "search" in request:

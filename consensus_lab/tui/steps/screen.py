@@ -15,6 +15,7 @@ from textual import events
 from consensus_lab.board.legend import explained
 from consensus_lab.board.terminal import motion_seconds
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.loading import loadable
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -308,7 +309,7 @@ class StepsScreen(SheetScreen):
         if self._ending and self._ending.system is None:  # Otherwise Enter goes on offering the real servers.
             walk.has_run_own_protocol = True
         try:
-            book = walk.progress.folders.open(walk.lesson).runnable()
+            book = loadable(walk.progress.folders.open(walk.lesson))
             step = written_step(book, steps_of(walk.lesson)) if uses_story else None
             with time_limit(LOADING_SECONDS):
                 board = board_of_story(book, step) if step else own_board(book, may_be_unwritten=True)

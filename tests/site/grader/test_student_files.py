@@ -52,7 +52,9 @@ def test_the_commands_take_a_projects_folder_and_pack_as_they_are(tmp_path):
     assert (book.passed, [each.name for each in book.stale]) == ({stage}, [older])
     rows = found_in(tmp_path / "class").rows
     assert {row["student"]: {"exercise.py": row["text"]} | row["beside"] for row in rows} == {"Ada": STORE, "Bo": STORE}
-    assert opened({"a.zip": folder}, "22_store") == {"files": STORE, "passed": sorted(book.passed), "hints": {stage: 1}}
+    reopened = opened({"a.zip": folder}, "22_store")
+    assert [ancestor.keys() for ancestor in reopened.pop("ancestors")] == [STORE.keys()]
+    assert reopened == {"files": STORE, "passed": sorted(book.passed), "hints": {stage: 1}}
     assert opened({"a.zip": pack}, "22_store")["files"] == STORE
 
 

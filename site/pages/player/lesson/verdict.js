@@ -75,7 +75,7 @@
 
     failure(failures, at) {
       const { bench } = this, test = failures[at], isCurrent = lab.lesson.same(this.files, bench.files), line = isCurrent && test.written && test.file in bench.work.files && test.line;
-      const heading = test.status === "unjudged" ? make("h2", lab.tr("Not graded")) : test.status === "error" ? make("h2.work-bad", `✗ ${lab.tr("The file does not run")}`)
+      const heading = test.status === "unjudged" ? make("h2", lab.tr("Not graded")) : test.status === "error" ? make("h2.work-bad", `✗ ${lab.tr("Python cannot load this code")} · ${this.points}`)
         : test.written ? make("h2.work-bad", `✗ ${lab.tr("Not yet")} · ${this.points}`) : make("h2", lab.tr("Not written yet"));
       const others = test.written && test.status === "fail" && failures.length > 1, place = { number: at + 1, count: failures.length };
       const unplayed = bench.exercise.kind === "game" && bench.task.clicks && test.status === "fail" && lab.tr("You have not played yet. Choose each step below the board.");
