@@ -283,9 +283,8 @@ class Collector:
             if answers.is_untouched or _contents_of(answers) == _contents_of(original):
                 return True
             # Nobody uploads a backup by itself, so a second upload is a second version.
-            if entry in self.downloads.uploaders and _entry_of(answers.shown, entry) != _entry_of(
-                original.shown, entry
-            ):
+            is_upload = entry in self.downloads.uploaders
+            if is_upload and _entry_of(answers.shown, entry) != _entry_of(original.shown, entry):
                 continue
             is_working_copy = is_named_exercise(original.file) and not original.is_from_all_lessons
             if is_working_copy and original.precedence < answers.precedence:

@@ -55,6 +55,11 @@ class Verdict:
         return self.report.shortcomings.get(self.exercise, ()) if self.report else ()
 
     @property
+    def warnings(self) -> tuple[str, ...]:
+        """Such as that the tests ran without a failing import."""
+        return self.report.warnings if self.report else ()
+
+    @property
     def headline(self) -> Span:
         if self.shortcomings:
             return Span(tr("✓ Your rule earns its points, but it is not ready for real use."), "amber", bold=True)
@@ -99,7 +104,7 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
     """The first failure with its picture, or else the notes, what the rule has printed, and the passed tests."""
     sheet = Sheet()
     # A step's editor does not show the imports, and a misspelled one may be the cause of the failure.
-    for warning in verdict.report.warnings if verdict.report else ():
+    for warning in verdict.warnings:
         sheet.say(without_folder(warning, book), width, "amber")
     if verdict.failure is not None:
         return sheet.add(_failure_sheet(verdict.failure, book, width))

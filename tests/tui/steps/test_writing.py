@@ -241,6 +241,17 @@ async def test_the_editor_and_the_run_on_the_rule_speak_chinese() -> None:
 
 
 @on_screen
+async def test_a_step_names_a_failing_import_and_still_has_its_run() -> None:
+    book = start(LESSON, FILE.parent)
+    book.write(f"import nowhere\n{book.text}")
+    async with in_editor() as learner:
+        shown = await learner.run(RIGHT)
+        assert PASSES in shown
+        assert "line 1: ModuleNotFoundError" in shown
+        assert learner.screen.projector.film.slides
+
+
+@on_screen
 async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_over() -> None:
     book = start(LESSON, FILE.parent)
     book.write(with_method(book.text, LESSON, "PromisingParticipant", "def prepare(self):\n    if self.votes =="))
