@@ -354,7 +354,7 @@ class Workbook:
             if self.lesson.is_project:
                 # The student's main file, and the other files that are graded with it.
                 files = (self.exercise, *companions(self.lesson, self.exercise).values())
-                checksum = _checksum(b"\0".join(file.read_bytes() for file in files))
+                checksum = project_checksum(file.read_bytes() for file in files)
                 return dict.fromkeys(names, checksum)
             # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
             remainder = set_aside_broken(python_text(self.exercise.read_bytes()))
@@ -633,6 +633,11 @@ def _differences_in(report: Report) -> dict[str, list[str]]:
         if lines:
             differences[result.exercise] = lines
     return differences
+
+
+def project_checksum(contents: Iterable[bytes]) -> str:
+    """`contents` are those of a project's exercise.py, and then of the files that are graded with it."""
+    return _checksum(b"\0".join(contents))
 
 
 def _checksum(data: bytes) -> str:

@@ -32,6 +32,7 @@ from consensus_lab.work.packs import ANSWERS
 from consensus_lab.work.written import answered, has_work, rule_names
 
 ADDED = "Added to your answers in {file}: {names}."
+ADDED_WHOLE = "{file} now has the imported work."  # A project has no separate answers.
 CONTINUED = "The imported work continues {file}, so it was taken whole."
 KEPT = "Yours is kept in {place}."
 UNTESTED = "Test {names} again, because the code has changed since the last pass."
@@ -107,7 +108,8 @@ class Merged(NamedTuple):
         if self.untested:
             yield tr(UNTESTED, names=rule_names(lesson, self.untested))
         if self.added:
-            yield tr(ADDED, file=file, names=rule_names(lesson, self.added))
+            sentence = ADDED_WHOLE if self.added == [ANSWERS] else ADDED
+            yield tr(sentence, file=file, names=rule_names(lesson, self.added))
         if self.replaced:
             yield tr(REPLACED, file=file, names=rule_names(lesson, self.replaced), place=place_of_ours)
         if self.stayed:

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import named_in
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.workbook import PRIVATE, Workbook
+from consensus_lab.grading.workbook import PRIVATE, Workbook, project_checksum
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
@@ -86,7 +86,22 @@ def files_of(book: Workbook) -> Files:
     if book.started and book.exercise.name == ANSWERS:  # Any other file has no stored progress of its own.
         book.remember(ancestors=ancestors_of_a_copy(book))
     progress = {name: entry for name, entry in book.progress.items() if name != "differences"}
-    return answers_in(book) | ({PROGRESS: json.dumps(progress).encode()} if progress else {})
+    files = answers_in(book)
+    if book.lesson.is_project:
+        progress |= _checksums_as_packed(book, files)
+    return files | ({PROGRESS: json.dumps(progress).encode()} if progress else {})
+
+
+def _checksums_as_packed(book: Workbook, files: Files) -> dict[str, dict[str, str]]:
+    """A project's verdicts hold only for the very same bytes, but the line that `answers_in` adds must not end them."""
+    packed = project_checksum([files[ANSWERS], *(data for name, data in files.items() if name != ANSWERS)])
+    current = book.versions
+    entries = {name: dict(entry) for name, entry in book.progress.items() if name in ("versions", "failed")}
+    for checksums in entries.values():
+        for stage, checksum in checksums.items():
+            if checksum == current.get(stage):
+                checksums[stage] = packed
+    return entries
 
 
 def ancestors_of_a_copy(book: Workbook) -> list[Fingerprint]:

@@ -135,3 +135,13 @@ def test_work_goes_to_the_site_and_back(project):
         side["files"][ANSWERS] += f"ON_SITE = {day}\n"
         take(export_of({}, lessons={PROJECT.name: record_of(home) | side}).encode(), home)
         assert side["files"][ANSWERS] == home.text
+
+
+def test_a_project_without_its_opening_docstring_keeps_its_verdicts_in_a_pack():
+    home, campus = computers(PROJECT)
+    home.write("MONDAY = 1\n" + home.text.split('"""', 2)[2])
+    later_stage = PROJECT.exercises[1].name
+    store_verdict(home, STAGE, FULL)
+    store_verdict(home, later_stage, 1)
+    assert "exercise.py: exercise.py" not in carry(home, campus)
+    assert (campus.verdicts[STAGE], campus.verdicts[later_stage]) == ("passed", "failed")
