@@ -97,7 +97,7 @@ class Downloads:
             raise BadInput(tr("this locale cannot encode the names in {path}: set PYTHONUTF8=1", path=path)) from None
         except ZIP_ERRORS as error:
             raise BadInput(f"cannot read {path}: {error}") from None
-        target.mkdir(exist_ok=True)
+        target.mkdir(parents=True, exist_ok=True)
         self.origins[target] = path
         return target
 

@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+import os
 import tempfile
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import contextmanager
@@ -99,7 +100,11 @@ def downloaded(
     """
     with tempfile.TemporaryDirectory(prefix="consensus-lab-class-") as scratch:
         downloads = Downloads(students)
-        folders = [downloads.sort(path, Path(scratch, f"{index}.download")) for index, path in enumerate(paths)]
+        folders = []
+        for index, path in enumerate(paths):
+            # The sorted folder keeps the teacher's name for it, because a bare exercise.py goes by that of its folder.
+            name = Path(os.path.abspath(path)).name.removesuffix(".zip")
+            folders.append(downloads.sort(path, Path(scratch, f"{index}.download", name)))
         collector = Collector(Path(scratch), students, downloads)
         try:
             for folder in folders:

@@ -10,6 +10,7 @@ from collections.abc import Iterator
 
 from consensus_lab.classroom.class_list import author
 from consensus_lab.classroom.submissions import Submissions
+from consensus_lab.kernel.python_errors import followed
 from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
@@ -19,6 +20,11 @@ from consensus_lab.sweep.work import Row
 
 COMPETING = "several submissions claim {student}, so none counts. Keep one, and grade again: {files}"
 NAMESAKES = "if they are from different students, rename each file after its student's ID, and pass a list with --class"
+OTHER_NAME = (
+    "{file} counts for {student}, but its pack has the name of another student, {name}. If the work is {name}'s, "
+    "rename the file, and grade again"
+)
+JUDGED_PART = "The rest of that work earns {score:g} points, which the CSV file has under raw_score."
 RENAME = "rename the file after its student's ID, or add the student to the list"
 
 
@@ -71,15 +77,17 @@ def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
     yield from unmatched(rows, sweep.missing)
 
     graded = {row["student"] for row in rows if row["lesson"] and row["status"] != "unjudged"}
+    scores = {row["student"]: row["score"] for row in rows}
     for failure in in_order(sweep.tally.failures):
-        if failure["item"] not in graded:
+        name = failure["item"]
+        if name not in graded:
             reason = shortened(failure["what"].partition("\n")[0])
-            yield tr("work of {student} could not be graded: {reason}", student=author(failure["item"]), reason=reason)
+            sentence = tr("work of {student} could not be graded: {reason}", student=author(name), reason=reason)
+            yield followed(sentence, tr(JUDGED_PART, score=scores[name])) if scores.get(name) else sentence
     for row in rows:
         student = shortened(author(row["student"]))
         if "name_in_pack" in row:
-            sentence = "{file} is listed under {student}, but its pack has the name of another student, {name}"
-            yield tr(sentence, student=student, name=row["name_in_pack"], file=row["file"])
+            yield _other_name_in(row)
         if "suspicious" in row:
             yield f"{student}: {row['suspicious']}"
         # A warning that begins with the student's file is about their code, and belongs in their own report.
@@ -87,6 +95,16 @@ def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
         yield from (warning for warning in row.get("warnings", ()) if not warning.startswith(own_files))
     for path in everyone.ignored:
         yield tr("not graded, no submission found in {path}", path=path)
+
+
+def _other_name_in(row: Row) -> str:
+    """Name the student who gets the mark, since the file may have only their ID."""
+    words = {"name": row["name_in_pack"], "file": row["file"]}
+    listed_name = " ".join(filter(None, (row.get("first_name"), row.get("last_name"))))
+    if listed_name:
+        return tr(OTHER_NAME, student=listed_name, **words)
+    sentence = "{file} is listed under {student}, but its pack has the name of another student, {name}"
+    return tr(sentence, student=shortened(author(row["student"])), **words)
 
 
 def unmatched(rows: list[Row], missing: list[Row] | None) -> Iterator[str]:

@@ -141,6 +141,7 @@ def _lines_for(row: Row) -> Iterator[str]:
     yield one_line(_addressee(row))
     if "undecided_for" in row:
         yield tr("This is one of your several submissions, so these points do not count yet.")
+        yield row["timestamp"]  # It tells them apart.
     if "units" in row and row["status"] == "unjudged":
         yield tr("You have no mark yet, because some of your work was not judged.")
     elif "units" in row:

@@ -50,7 +50,7 @@ def _natural_sort_key(name: str) -> list[tuple[bool, int, str]]:
 def report_lines(sweep: Sweep, details: Iterable[str] | None = None) -> Iterator[str]:
     """Yield the result as lines of text. The `details` take the place of the table of failures."""
     tally = sweep.tally
-    yield f"{summary(sweep)}\n"
+    yield from (summary(sweep), "")
     yield from _table_of_failures(tally.failures) if details is None else details
 
     all_seeds_passed = sweep.work.kind == "seeds" and tally.done and not tally.failures

@@ -89,9 +89,10 @@ def test_a_project_keeps_its_points_beside_an_import_that_it_does_not_need():
 def test_only_what_needs_a_later_release_is_not_judged_and_the_score_stays_empty(tmp_path):
     book = with_slip(tmp_path / "submission", "from consensus_lab.kernel import Process as Sound, Slip")
     book.write(with_method(book.text, PING, THIRD, "def more(self):\n    return min(\n"))
-    invoke("sweep", "submissions", str(book.exercise), "--workers", "1", "--csv", "grades.csv")
+    shown = invoke("sweep", "submissions", str(book.exercise), "--workers", "1", "--csv", "grades.csv")
     (row,) = csv.DictReader(Path("grades.csv").read_text("utf-8").splitlines())
     assert (row["score"], row.get(f"00.2 {SECOND}", ""), row[f"00.3 {THIRD}"]) == ("", "", "0.0")
+    assert f"The rest of that work earns {float(row['raw_score']):g} points" in shown.output
     kit = json.loads(results(tmp_path, PING.name))
     assert kit["score"] == float(row[f"00.1 {FIRST}"]) > 0
     assert "the file imports consensus_lab.kernel.Slip, but" in kit["output"]

@@ -42,7 +42,7 @@ def test_a_report_has_the_failure_but_no_hidden_test_and_no_path(tmp_path, monke
     command = ["submissions", download(files).absolute(), "--class", "list.csv", "--tests", "hidden.py", "--workers", 1]
     command += ["--csv", "g.csv", "--feedback", "out", "--resume", "results"]
     shown = sweep(*command).stdout
-    assert shown.count("has the name of another student, Bob") == 1
+    assert shown.count("counts for Ada, but its pack has the name of another student, Bob") == 1
     assert "counts for Bob, Di" in shown
 
     rows = {row["last_name"]: row for row in csv.DictReader(Path("g.csv").read_text().splitlines())}

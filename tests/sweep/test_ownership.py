@@ -203,3 +203,10 @@ def test_a_damaged_member_is_named_and_stops_nobody_else():
     assert ("cannot be unzipped" in ada["unreadable"], bob["text"]) == (True, PING)
     shown = invoke("grade", "all.zip")
     assert (shown.exit_code, "not a complete zip" in shown.output) == (2, True)
+
+
+def test_a_bare_file_among_prescribed_names_goes_by_the_teachers_folder():
+    Path("week 1").mkdir()
+    Path("week 1/HW_1_2027001_Ada.zip").write_bytes(whole("Ada"))
+    Path("week 1/exercise.py").write_text(PING, "utf-8")
+    assert rows_in("week 1") == {"11 Ada": 2, "week 1": 1}

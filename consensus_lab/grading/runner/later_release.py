@@ -20,9 +20,8 @@ MISSING_IMPORTS = (
     re.compile(r"AttributeError: module '(?P<module>consensus_lab(?:\.\w+)*)' has no attribute '(?P<name>\w+)'"),
 )
 NOT_JUDGED = (
-    "Not judged: the file imports {name}, but this grader has consensus-lab {release}, which lacks it. If the file "
-    "runs on your computer, it was written for a later release, so ask your teacher to upgrade the grader and to grade "
-    "the file again. Otherwise, correct the import."
+    "Not judged: the file imports {name}, but this grader has consensus-lab {release}, which lacks it. Either the "
+    "import is a mistake, or the file needs a later release, to which the teacher must upgrade the grader."
 )
 
 
