@@ -1,14 +1,15 @@
-"""The commands that `check` suggests: a protocol's default search, those that go further, and those that finish.
+"""The commands that `check` suggests: a protocol's default search, those to try next, and a longer search.
 
 The searches come from the table `check` of a descriptor. Each is written as the options that a user would type.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from consensus_lab.check.liveness import Eventually
+from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
@@ -16,9 +17,6 @@ from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import language_option, tr, translated
 from consensus_lab.scenarios.descriptor import Check, Protocol, descriptor_of
 from consensus_lab.scenarios.targets import cast_of, protocol_and_role
-
-FEW_STEPS = 8
-"""Runs of this length are few enough for any cast of the course."""
 
 
 class Suggestion(NamedTuple):
@@ -90,30 +88,20 @@ def _parameters_of_rules(typed: Mapping[str, str], cast: Cast, subject: Protocol
     return {name: value for name, value in typed.items() if name in choosing_rules}
 
 
-def shorter_runs(target: str, options: Mapping[str, Sequence[str]], verdict: Verdict) -> Suggestion:
-    """Suggest a search that is limited to short runs, after one that has not finished.
+def longer_search(
+    target: str, options: Mapping[str, Sequence[str]], budget: Budget, verdict: Verdict
+) -> Suggestion | None:
+    """Suggest the same search with a higher value of the limit that has ended it. None if no option sets that limit.
 
-    `options` has the words of each option that the user has typed, by the option's name.
+    `options` has the words of each option of the search, by the option's name.
     """
-    kept = dict(options)
-    was_breadth_first = list(kept.pop("order", ["breadth"]))[-1] == "breadth"
-    is_about_goal = isinstance(verdict.claim, Eventually)
-    for option in ("seed", "steps", "eventually", "fairness"):
-        kept.pop(option, None)
-
-    # A breadth-first search has seen all states above its last level. The first level is reached in no steps.
-    finished_steps = verdict.progress.depth - 2
-    if was_breadth_first and not is_about_goal and finished_steps > 0:
-        # One step less leaves room for a busier machine.
-        steps = max(finished_steps - 1, 1)
-    else:
-        steps = FEW_STEPS
-        for limit in ("states", "seconds", "memory"):
-            kept.pop(limit, None)
-
-    if is_about_goal:
-        purpose = tr("This checks only the invariants, in all runs of up to {steps} steps:", steps=steps)
-    else:
-        purpose = tr("A search of all runs of up to {steps} steps is likely to finish:", steps=steps)
-    words = [word for option in kept.values() for word in option]
-    return Suggestion(purpose, command_line(target, [*words, "--steps", str(steps)]))
+    higher_limit = budget.higher_limit(verdict.stopped)
+    if higher_limit is None and verdict.progress.walks and budget.seconds is not None:
+        # The usual number of walks was reached. With --seconds, they go on for that long.
+        higher_limit = ("seconds", math.ceil(budget.seconds))
+    if higher_limit is None:
+        return None
+    name, value = higher_limit
+    raised = {**options, name: [f"--{name}", str(value)]}
+    words = [word for option in raised.values() for word in option]
+    return Suggestion(tr("To search further, raise the limit that ended the search:"), command_line(target, words))

@@ -15,13 +15,14 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.check.claims import Always, Claim, Predicate, in_words
-from consensus_lab.check.engine.bounds import MEGABYTE, Bound
-from consensus_lab.check.engine.search import Progress
+from consensus_lab.check.engine.bounds import MEGABYTE, Bound, count
+from consensus_lab.check.engine.search import INTERRUPT, Progress
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
 from consensus_lab.check.idle_claims import Doubt
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Cast
+from consensus_lab.language.sentences import tr
 
 WITHIN = "within this bound"
 TOO_MANY_COPIES = "any step that sends a message while too many equal ones are in flight, unless you raise --copies"
@@ -68,6 +69,11 @@ def untried_by_search(cast: Cast, bound: Bound, progress: Progress) -> tuple[str
     return tuple(untried)
 
 
+def advice_on_smaller_states() -> str:
+    """Return the sentence that leads from an unfinished search to the manual."""
+    return tr("To need fewer states, see 'Make a search smaller' on the course site's page 'Checking a protocol'.")
+
+
 @dataclass(frozen=True)
 class Verdict:
     """A result with its reasons. `story` is the shortest run to the state that settled the claim, if there is one."""
@@ -85,10 +91,29 @@ class Verdict:
     doubts: tuple[Doubt, ...] = ()  # warnings about single invariants, which leave the ruling as it is
     untried: tuple[str, ...] = ()  # what a complete search has left out, although its bound does not say so
     unseen_change: str = ""  # the reason if nothing is judged because a rule has changed what is part of no state
+    walks: str = ""  # what came of the random walks after a search that could not finish
 
     @property
     def proved(self) -> bool:
         return self.ruling is Ruling.PROVED
+
+    @property
+    def was_interrupted(self) -> bool:
+        """Whether Ctrl-C has ended the search."""
+        return self.stopped is not None and self.stopped.startswith(INTERRUPT)
+
+    @property
+    def has_cut_runs_short(self) -> bool:
+        """Whether a search that has found no run has left states unexpanded, only because of its bound on steps."""
+        is_complete = not self.story and not self.stopped
+        return is_complete and self.bound.steps is not None and self.progress.frontier > 0
+
+    @property
+    def headline(self) -> str:
+        """The first line of the verdict: the finding, and a warning if it holds only for short runs."""
+        if self.bound.steps is None or not self.has_cut_runs_short:
+            return self.finding
+        return f"{self.finding}; runs of more than {count(self.bound.steps, 'step')} were not searched"
 
     @property
     def finding(self) -> str:
@@ -131,6 +156,8 @@ class Verdict:
             lines.append(f"at risk:  {self.risk}")
         if self.stopped:
             lines.append(f"ended by: {self.stopped}")
+        if self.walks:
+            lines.append(f"walks:    {self.walks}")
         if self.growing:
             lines += [f"growing:  {growth}" for growth in self.growing]
             lines.append(f"growing:  {MEANING}")  # explains what a growing field means for a search
@@ -172,7 +199,7 @@ class Verdict:
         return text + self.besides  # any further bounds, each after a semicolon
 
     def __str__(self) -> str:
-        lines = [self.finding]
+        lines = [self.headline]
         if self.story and self.story.advice:
             lines.append(self.story.advice)
         lines += [f"  {detail}" for detail in self.details]

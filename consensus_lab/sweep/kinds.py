@@ -20,12 +20,13 @@ from functools import cache, partial
 from itertools import takewhile
 from pathlib import Path
 
-from consensus_lab.check import Ruling, Verdict, explore
+from consensus_lab.check import Budget, Ruling, Verdict, explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, Schedule, menu_of
 from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.schedules import usual_schedule
 from consensus_lab.check.idle_claims import unlisted
+from consensus_lab.check.walks import judge_with_walks
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.grading.exercise_checks import Refuted, script
 from consensus_lab.grading.grade import MEMORY, Credit, GraderFailed, grade
@@ -198,6 +199,10 @@ def search_bound(common: Row, bound: dict[str, int]) -> Tally:
     if not verdict.proved:
         # And why some invariants were not judged.
         reasons = [verdict.finding, *(claim.why for claim in verdict.unjudged)]
+        higher_limit = Budget(common["states"], common["seconds"]).higher_limit(verdict.stopped)
+        if higher_limit:
+            name, value = higher_limit
+            reasons.append(f"to search further, use --{name} {value}")
         reason = loaded.with_original_path("; ".join(reasons))
         tally.failures.append({"item": bound_name, "what": reason, "states": state_count})
     warnings = [*verdict.warnings, *loaded.warnings]
@@ -210,7 +215,7 @@ def _search(cast: Cast, options: Row) -> Verdict:
     """Check the invariants of a cast, within the bound and the limits of states and seconds in these options."""
     bound = {name: value for name, value in options.items() if name in BOUNDS}
     exploration = explore(cast, **bound, states=options["states"], seconds=options["seconds"])
-    return exploration.judge(Always(cast.invariants))
+    return judge_with_walks(exploration, Always(cast.invariants))
 
 
 def bound_in_words(bound: dict[str, int]) -> str:

@@ -198,22 +198,21 @@ def test_a_bug_within_the_assumptions_blames_none():
     assert "assumes" not in done.output
 
 
-@pytest.mark.long
 @pytest.mark.parametrize(
     "arguments",
     [
-        "two-phase-commit --crashes 2 --states 3000",
-        "two-phase-commit/ack-lost --losses 1 --states 3000",
-        "two-phase-commit --order depth --states 300",
-        "two-phase-commit --order walks --seed 2 --states 300",
-        "two-phase-commit --eventually decided --states 300",
+        "two-phase-commit --crashes 2",
+        "two-phase-commit/ack-lost --losses 1",
+        "two-phase-commit --order depth",
+        "two-phase-commit --order walks --seed 2",
+        "two-phase-commit --eventually decided",
     ],
 )
-def test_an_inconclusive_search_suggests_one_that_finishes(arguments: str):
-    done = invoke("check", *arguments.split())
+def test_an_inconclusive_search_suggests_the_same_one_with_a_higher_limit(arguments: str):
+    done = invoke("check", *arguments.split(), "--states", "100")
     assert done.exit_code == 3
-    assert done.output.splitlines()[-1].startswith("  consensus-lab check ")
-    assert invoke(*suggested_in(done.output)[0]).exit_code == 0
+    assert suggested_in(done.output)[0] == ["check", *arguments.split(), "--states", "500"]
+    assert "--steps" not in done.output
 
 
 def test_the_suggested_default_keeps_the_users_rules_but_not_the_size_of_the_cast():

@@ -478,7 +478,7 @@ def _of_lint_file(path: Path) -> Iterator[Sentence]:
 
 def of_checker() -> Iterator[Sentence]:
     """The verdicts of searches, whose lines are shown clause by clause."""
-    for label in ("claim:", "bound:", "searched:", "at risk:", "ended by:", "growing:"):
+    for label in ("claim:", "bound:", "searched:", "at risk:", "ended by:", "walks:", "growing:"):
         yield Sentence(label, "the label of a line")
     yield from (Sentence(said, "a verdict") for said in VERDICTS_OF_SEARCHES)
     yield from of_code("check", "classroom", "sweep")

@@ -107,7 +107,7 @@ def test_bounds_are_proved_or_not_and_a_limit_never_passes() -> None:
     assert sweep.tally.counters["proved"] == 1
     (failure,) = sweep.tally.failures
     assert failure["item"] == "crashes 2"
-    assert failure["what"] == "not falsified within this budget, and not proved"
+    assert failure["what"] == "not falsified within this budget, and not proved; to search further, use --states 1500"
 
 
 def test_every_known_wrong_answer_is_killed_by_its_story() -> None:

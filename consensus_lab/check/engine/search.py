@@ -50,6 +50,7 @@ class Progress:
     steps: int = 0  # how often a rule ran: once for each distinct pair of local state and event
     met_copies: bool = False  # whether a step was skipped because too many copies of one message would be in flight
     by_fingerprint: bool = False  # whether states are compared by fingerprints of 63 bits, which can collide
+    walks: int = 0  # how many random walks were begun
 
     @property
     def risk(self) -> float:
@@ -576,6 +577,7 @@ class RandomWalkSearch(PathSearch):
     ) -> None:
         super().__init__(space, evaluator, budget, on_progress, roots)
         self._walk_count = walks.count
+        self._walks_begun = 0
         self._random = Stream.of(walks.seed)
 
     @property
@@ -585,7 +587,7 @@ class RandomWalkSearch(PathSearch):
         The base class subtracts from `distinct` how often it has dropped a state with too many copies of a message.
         Walks drop the same state again at each visit, which would subtract too much, so here nothing is subtracted.
         """
-        return replace(super().progress, distinct=len(self._seen))
+        return replace(super().progress, distinct=len(self._seen), walks=self._walks_begun)
 
     def _search_beyond_roots(self) -> None:
         roots = self.evaluator.expandable(self._levels[0])
@@ -601,6 +603,7 @@ class RandomWalkSearch(PathSearch):
 
     def _walk(self, roots: list[int]) -> bool:
         """Take one walk from one of these states. Return whether the search is over."""
+        self._walks_begun += 1
         candidates = roots
         steps = 0
         while candidates and steps < LONGEST_WALK and self.space.bound.goes_on_after(steps):

@@ -53,9 +53,8 @@ class Growth:
 
 
 MEANING = (
-    "these fields were still taking new values when the search ended. If they are bounded, the search is simply too "
-    "large, so tighten its limits. If they grow forever, no search can finish, so bound them, for example by limiting "
-    "timeouts"
+    "these fields were still taking new values when the search ended. If one of them grows forever, no search can "
+    "finish, so bound it, for example by limiting timeouts"
 )
 
 

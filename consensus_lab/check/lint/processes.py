@@ -24,7 +24,8 @@ from consensus_lab.check.lint.source import (
 # A *remedy* is the advice that is printed below a finding. Other modules tell the kinds of findings apart by it.
 CLOCK = "Set a timer with ctx.set_timer(timer, low, high), and write a rule for it."
 RANDOMNESS = (
-    "Give a timer a range with ctx.set_timer(timer, low, high), and the simulator will pick the moment at random."
+    "Give a timer a range with ctx.set_timer(timer, low, high), and the simulator will pick the moment at random. To "
+    "choose a value, set one timer for each value: see 'Tossing a coin' on the course site's page 'The kernel'."
 )
 THREADS = (
     "Send a message or set a timer, and continue in the rule that handles it. A rule always runs alone and to "

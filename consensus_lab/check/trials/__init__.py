@@ -19,6 +19,7 @@ from consensus_lab.check.engine.search import Progress
 from consensus_lab.check.fuzz import Campaign, Failure, investigate, menu_of
 from consensus_lab.check.fuzz.fault_profile import CALM
 from consensus_lab.check.incremental import InvariantViolated
+from consensus_lab.check.walks import after_walks
 from consensus_lab.check.wrong_variants.searching import played
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.python_errors import explained
@@ -226,6 +227,8 @@ class ExhaustiveTrial(EditTrial):
             return TrialOutcome()  # The edit has made the prefix impossible, so there is nothing to search.
         claim = Quiescent(claims) if self.at_the_end else Always(claims)
         verdict = exploration.judge(claim, lambda progress: self._report_or_stop(progress, on_progress))
+        if self.name == "":  # The reader has set this search up. A planned one comes with random trials of its own.
+            verdict = after_walks(exploration, verdict, _stop_long_walks)
         if verdict.ruling is not Ruling.FALSIFIED or verdict.story is None:
             return TrialOutcome(verdict=verdict)
 
@@ -249,3 +252,9 @@ class ExhaustiveTrial(EditTrial):
         has_searched_enough = progress.distinct >= SURE_STATES or progress.steps >= SURE_RULE_STEPS
         if has_searched_enough and self.time_limit is not None and progress.seconds >= self.time_limit:
             raise LimitReached(f"the limit of {self.time_limit:g} seconds")
+
+
+def _stop_long_walks(progress: Progress) -> None:
+    """End the random walks after as much work as even a slow phone does for a search."""
+    if progress.distinct >= SURE_STATES or progress.steps >= SURE_RULE_STEPS:
+        raise LimitReached("the limit of work in a browser")

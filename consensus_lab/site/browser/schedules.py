@@ -216,6 +216,9 @@ def _finding_from_verdict(verdict: Verdict, performance: Performance, notes: lis
                 limit=translated(verdict.stopped),
             )
         )
+    if verdict.walks:
+        outcome = translated(verdict.walks)
+        details.append(outcome[0].upper() + outcome[1:] + tr("."))
     details += [_bound_in_words(verdict, performance), tr("Any node may be paused for any length of time."), *notes]
     details += [tr("Not tried: {omission}.", omission=translated(omission)) for omission in verdict.untried]
     if verdict.ruling is not Ruling.FALSIFIED:
