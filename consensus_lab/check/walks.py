@@ -47,7 +47,8 @@ def after_walks(exploration: Exploration, verdict: Verdict, on_progress: Progres
     if not _is_worth_walking(verdict):
         return verdict
     try:
-        gc.collect()  # frees the states of the search, which are held by cycles of references
+        if exploration.budget.memory is not None:
+            gc.collect()  # Cycles of references may still hold the memory of the search.
         budget = _budget_of_walks(exploration.budget, verdict)
         if budget is None:
             return replace(verdict, walks="no time was left for random walks")

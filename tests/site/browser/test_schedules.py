@@ -98,12 +98,19 @@ def test_the_default_check_of_every_figure_has_a_result_within_a_count_of_states
     assert found.states < 2 * SURE_STATES
 
 
-def test_the_length_that_a_search_vouches_for_is_less_than_that_of_the_counterexample() -> None:
+def test_the_length_that_a_search_vouches_for_is_less_than_that_of_the_counterexample(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     performance, _ = as_written("two-phase-commit/aborts-alone")
     bound = {kind["name"]: kind["count"] for kind in schedules.usual_bound(performance)}
     search = partial(schedules.search, performance, World.of(performance.scenario.cast), [], on_progress=lambda _: None)
     shortest = search(bound=bound).counterexample
     assert shortest
+    walked = search(bound=bound | {"states": 3_000})
+    assert walked.counterexample
+    assert "A random walk found this run, after the search had ended at the limit of 3,000 states." in walked.details
+
+    monkeypatch.setattr("consensus_lab.check.trials.after_walks", lambda exploration, verdict, on_progress: verdict)
     for states in (100, 1_000, 3_000):
         said = re.match(r"No schedule of up to (\d+) steps", search(bound=bound | {"states": states}).headline)
         assert said
