@@ -94,13 +94,11 @@ def _picture_in_project(failure: Refuted, promise: str, files: Sequence[Path]) -
     """Draw a project's run that a script or a subject's own judge has played, and not the fuzzer."""
     from consensus_lab.check.fuzz.counterexample import Counterexample
     from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
-    from consensus_lab.grading.pictures.runs import in_sections
 
     finding = failure.finding
     assert finding is not None
     if isinstance(failure.case, SubjectCase):
-        panels = _picture_of_finding(failure, promise)
-        return in_sections(panels) if panels else None
+        return _picture_of_finding(failure, promise)
     raising = finding.raised.pick if finding.raised and not finding.raised.never_ends else None
     run = Counterexample(finding.cast, finding.steps, finding.headline, origin="", raising=raising)
     return picture_of_counterexample(run, files)

@@ -10,7 +10,7 @@ from consensus_lab.board.style import style_of
 from consensus_lab.grading.findings import Finding
 from consensus_lab.grading.pictures.rows import State, compared_rows, point_of_failure, without_middle, without_repeats
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.comparison import Action, Change, Comparison, Item, Panel, Section, row_in_words
+from consensus_lab.presentation.comparison import Action, Comparison, Panel
 from consensus_lab.presentation.picture import Board, Chip, Grid, Tree
 from consensus_lab.sim import World
 
@@ -69,22 +69,6 @@ def compared_stretch(before: Stretch, yours: Stretch, required: Stretch, headlin
         required=Panel(tuple(rows_required), tuple(required.actions)),
         reason=headline,
         is_whole_run=True,
-    )
-
-
-def in_sections(panels: Comparison) -> Comparison:
-    """Rearrange the panels of a stretch for a project. The third is dropped, because the verdict says the same."""
-    before = {row.label: row_in_words(row) for row in panels.before.rows}
-    changes = []
-    for row in panels.yours.rows:
-        old = before.get(row.label, tr("does not exist"))
-        new = row_in_words(row)
-        changes.append(Change(row.label, old, "" if new in (old, tr("unchanged")) else new))
-    # Each panel counts its omitted steps in a note in parentheses. In one list, the heading stands for those notes.
-    actions = [action for action in (*panels.before.actions, *panels.yours.actions) if action.text[:1] not in "(（"]
-    steps = tuple(Item(action.text, is_marked=action.is_marked) for action in actions)
-    return Comparison.of_project(
-        [Section(tr("Selected steps of the run"), steps), Section(tr("What has changed"), changes=tuple(changes))]
     )
 
 

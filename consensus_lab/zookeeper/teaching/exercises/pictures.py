@@ -21,13 +21,11 @@ from consensus_lab.sim import Deliver, Submit, World
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall
-from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import DoesEachTask
-from consensus_lab.zookeeper.teaching.exercises.recipes.workers.retelling import weighed_for_picture
-from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import brief, lines_of
+from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import brief, lines_of, with_version_remark
 from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
-from consensus_lab.zookeeper.teaching.simulation.messages import ANY_VERSION, Call, CheckVersion, Ended, Multi, SetData
+from consensus_lab.zookeeper.teaching.simulation.messages import Call, Ended
 from consensus_lab.zookeeper.teaching.simulation.recipe_errors import RecipeMistake
 
 LEADING_ZEROS = re.compile(r"0{7}(?=\d{3})")
@@ -36,7 +34,6 @@ SEQUENCE_NUMBER = re.compile(r"[^/]*(\d{10})$")
 MOST_EARLIER_LINES = 4
 MOST_OMISSIONS = 1
 MOST_LINES = 8
-MOST_LINES_OF_WORKERS = 12
 LAST_LINES = 2
 LAST_READS = 2
 """A longer stretch keeps its last lines, and the last reads of the client that is blamed, on which it has acted."""
@@ -49,9 +46,6 @@ def picture_of_game(game: Game, finding: Finding, promise: str) -> Comparison:
     blamed = _blamed_call(game)
     first = next((index for index, call in calls.items() if call is blamed), len(steps))
     lines = list(_lines(finding, calls))
-    if _has_workers(game):  # Masters and workers never return, so the stretch begins with the first task.
-        first = _first_write_of_grader(finding, after=min(calls, default=0))
-        lines = [line._replace(text=_shortened(line.text)) for line in weighed_for_picture(game, finding, lines)]
     before = steps[first - 1].world if first else World.of(finding.cast)
     after = steps[-1].world if steps else before
 
@@ -72,10 +66,6 @@ def picture_of_game(game: Game, finding: Finding, promise: str) -> Comparison:
     )
 
 
-def _has_workers(game: Game) -> bool:
-    return isinstance(game.requirement, DoesEachTask)
-
-
 # -- the requests ------------------------------------------------------------------------------------------------------
 
 
@@ -84,14 +74,6 @@ def _blamed_call(game: Game) -> RecipeCall | None:
     blamed_client = game.checked_call.client if game.checked_call else None
     calls = [call for call in game.run.calls if blamed_client in (None, call.client)]
     return calls[-1] if calls else None
-
-
-def _first_write_of_grader(finding: Finding, after: int) -> int:
-    """The index of the first step after this one in which the grader's client is told to write. Or else `after`."""
-    for index, step in enumerate(finding.steps):
-        if index > after and isinstance(step.choice, Submit) and step.choice.to == finding.grader:
-            return index
-    return after
 
 
 def _background(lines: Sequence[Line]) -> list[Action]:
@@ -146,17 +128,7 @@ def _lines(finding: Finding, calls: Mapping[int, RecipeCall]) -> Iterator[Line]:
         if line.place in calls:  # The call's own clause has its arguments, too.
             _, separator, effects = text.partition(tr("; "))
             text = calls[line.place].clause + separator + effects
-        elif isinstance(choice, Deliver) and choice.sender != finding.grader and _ignores_the_version(choice.message):
-            text = tr("{write} (without a version check)", write=text)
-        yield line._replace(text=_shortened(text))
-
-
-def _ignores_the_version(request: object) -> bool:
-    """Whether this request overwrites a node's data, whatever has been written there in the meantime."""
-    if isinstance(request, Multi):
-        is_guarded = any(isinstance(part, CheckVersion) for part in request.writes)
-        return not is_guarded and any(map(_ignores_the_version, request.writes))
-    return isinstance(request, SetData) and request.version == ANY_VERSION
+        yield line._replace(text=_shortened(with_version_remark(text, choice, finding.grader)))
 
 
 def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator[Action]:
@@ -169,18 +141,17 @@ def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator
         marked = blamed_writes[-1]
     elif game.check == "end" and call and not call.notes:
         marked = next((line for line in reversed(lines) if _ends_a_call(finding, line, call.client)), None)
-    # Masters and workers read until all are idle, so their last lines say little.
-    needed = [] if _has_workers(game) else list(lines[-LAST_LINES:])
+    needed = list(lines[-LAST_LINES:])
     if marked:
         needed += [marked, *_last_reads(finding, lines[: lines.index(marked)], _client_of(finding, marked))]
     elif call:
         needed += _last_reads(finding, lines, call.client)
-    kept = _most_telling(lines, MOST_LINES_OF_WORKERS if _has_workers(game) else MOST_LINES, needed)
+    kept = _most_telling(lines, MOST_LINES, needed)
     yield from _note_on_others(lines, kept)
     for line in kept:
         yield Action("does", line.text, is_marked=line is marked)
 
-    if game.check == "waiting" and call and not call.notes and not _has_workers(game):
+    if game.check == "waiting" and call and not call.notes:
         waiting = tr("nothing more happens, and {client} is still waiting", client=call.client)
         # If the check is about a row, such as a watch, the client may be right to wait.
         is_about_row = {demand.kind for demand in _demands_of(game)} == {"has"}
@@ -272,14 +243,8 @@ def _shortened(text: str) -> str:
 def _trees(game: Game, worlds: Sequence[World], required: State) -> list[State]:
     """The rows of the tree in each of these worlds, without those that would only distract."""
     with_watches = game.check != "change"  # If a write is wrong, the watches have no part in it.
-    if _has_workers(game):  # They have many watches, which matter only if nobody wakes up.
-        with_watches = game.check == "waiting"
     trees = [_tree_of(world, with_watches, game.run.other) for world in worlds]
     left_out = _mere_folders(trees, required)
-    if _has_workers(game):
-        first, last = trees[0], trees[-1]
-        unwatched = {path for path in first if len(first[path]) == 1 and path not in required}
-        left_out |= {path for path in unwatched if first[path] == last.get(path)}
     return [{path: tree[path] for path in tree if path not in left_out} for tree in trees]
 
 

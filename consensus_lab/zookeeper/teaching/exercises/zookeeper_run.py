@@ -16,7 +16,7 @@ from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import happening, lost_in
 from consensus_lab.narrator.lines import Line, Weight, up_to_the_end
-from consensus_lab.sim import Deliver, Fire, Reset, Submit, Sync, World, WorldStep
+from consensus_lab.sim import Choice, Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.zookeeper.teaching.observed.reading import client_names, error_of, quoted, reason, server_of
 from consensus_lab.zookeeper.teaching.observed.rounds import Round
@@ -178,6 +178,23 @@ def _describe_arrival(delivery: Deliver, step: WorldStep, changes: list[str], gr
         result = _describe_result(message, _answer_to(delivery.sender, step))
         description = tr("{request}: {result}", request=description, result=result)
     return tr("; ").join([description, *changes])
+
+
+def with_version_remark(text: str, choice: Choice, grader: str) -> str:
+    """Add a remark to the line of a step in which the student's code overwrites a node whatever its version is."""
+    if isinstance(choice, Deliver) and choice.sender != grader and _ignores_the_version(choice.message):
+        return tr("{write} (without a version check)", write=text)
+    return text
+
+
+def _ignores_the_version(request: object) -> bool:
+    """Whether this request overwrites a node's data, whatever has been written there in the meantime."""
+    if isinstance(request, m.Multi):
+        # One part with a version guards the whole transaction.
+        versioned = [part for part in request.writes if isinstance(part, m.CheckVersion | m.SetData | m.Delete)]
+        is_guarded = any(part.version != m.ANY_VERSION for part in versioned)
+        return not is_guarded and any(map(_ignores_the_version, request.writes))
+    return isinstance(request, m.SetData) and request.version == m.ANY_VERSION
 
 
 def _answer_to(client: str, step: WorldStep) -> m.Reply | m.Refused | None:

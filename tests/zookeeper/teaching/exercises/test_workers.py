@@ -67,6 +67,11 @@ LOSSES = {
     "WorksAgain": "transaction is lost in transit.",
 }
 """These bugs show only after a loss. A report says what went wrong in its first line, and when in its second."""
+MASTERS_RACE = (
+    r"c1 asks for the children of /tasks[^\n]*: (\w+)\n((?!children of /tasks).)*"
+    r"/tasks/\1 is deleted((?!children of /tasks).)*c1 asks for the data((?!children of /tasks).)*choose for \1"
+)
+"""The master lists a task, the worker deletes it, and the master reads the assignments and chooses a worker again."""
 SIMULATED = [stage.name for stage in WORKERS.exercises[:-1]]
 
 
@@ -102,13 +107,14 @@ def test_every_known_bug_has_a_cause_here():
 @pytest.mark.soak(
     in_ci=[
         "NeedsNoMaster",
+        "ReadsTasksFirst",
         "OneAtATime",
         "StumblesOverItself",
         "EndsWithItsSecondSession",
         "MasterForLife",
         "HerdOfMasters",
     ],
-    covering="one bug of each simulated stage",
+    covering="one bug of each simulated stage, and the race between two reads of a master",
 )
 @pytest.mark.parametrize("name", CAUSES)
 def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name: str, warm, tmp_path: Path):
@@ -119,6 +125,10 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
     if name in LOSSES:
         assert when.endswith(LOSSES[name])
     assert len(result.message.splitlines()) <= 40
+    told_in_picture = [f"{item.label} {item.text}".strip() for item in result.picture.sections[0].items]
+    assert told_in_picture == re.findall(r"(?m)^ +(\d+\. .*)", result.message)
+    if name == "ReadsTasksFirst":
+        assert re.search(MASTERS_RACE, "\n".join(told_in_picture), re.DOTALL)
     record, cast = load_trace(Path(result.failure.run.trace))
     played = replay(record, cast)
     assert (played.diverged, played.changed) == (None, None)

@@ -19,7 +19,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.rounds import joined
-from consensus_lab.presentation.comparison import Comparison
+from consensus_lab.presentation.comparison import Comparison, Section
 from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper import client
 from consensus_lab.zookeeper.client import (
@@ -52,6 +52,7 @@ class LostGame(SubjectCase):
     """A failed test run of a recipe. The test's failure carries it, so the grader can repeat it and give advice."""
 
     game: Game
+    sections: tuple[Section, ...] = ()  # the run as its report tells it, if a project has its own way to do so
 
     @property
     def error(self) -> BaseException | None:
@@ -61,6 +62,8 @@ class LostGame(SubjectCase):
         return partial(_play_again, self.game.recipe_class, self.game.requirement, self.game.moves)
 
     def picture(self, finding: Finding, promise: str) -> Comparison:
+        if self.sections:
+            return Comparison.of_project(self.sections)
         # Only a failure needs the code that draws.
         from consensus_lab.zookeeper.teaching.exercises.pictures import picture_of_game
 

@@ -5,7 +5,7 @@ The game is also played again in the general simulator, a `World`, so that the s
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby
 from typing import NoReturn
@@ -15,7 +15,8 @@ from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written, plain_reason
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
-from consensus_lab.narrator.lines import repeated
+from consensus_lab.narrator.lines import MARGIN, repeated
+from consensus_lab.presentation.comparison import Section
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.pickers import Seeded
@@ -30,24 +31,31 @@ MOST_CLAUSES = 8
 FIRST_CLAUSES = 4
 LAST_CLAUSES = 3
 
-Retell = Callable[[Game, Replay], list[str]]
-"""A function that chooses the report's lines about a lost game, in place of the usual ones."""
+Retell = Callable[[Game, Replay], list[Section]]
+"""A function that describes a lost game in place of the usual lines and panels. Text and picture both show this."""
+
+
+def _as_text(sections: Sequence[Section]) -> Iterator[str]:
+    for section in sections:
+        yield section.heading
+        for item in section.items:
+            yield f"{item.label:>{MARGIN - 1}} {item.text}"
 
 
 @dataclass(frozen=True)
 class _CaseFinding(Finding):
-    """The report of a failed test run. If `lines` is not empty, it replaces the usual list of the run's steps."""
+    """The report of a failed test run. If there are `sections`, they replace the usual list of the run's steps."""
 
-    lines: tuple[str, ...] = ()
+    sections: tuple[Section, ...] = ()
 
     def _trail(self) -> Iterable[str]:
-        return self.lines or super()._trail()
+        return _as_text(self.sections) if self.sections else super()._trail()
 
 
 def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
     """Fail the test with the report for a game that the recipe has lost. Raises Refuted, or NotWritten.
 
-    `rule` is the name of the method that the report blames. `retell` may choose the lines that describe the run.
+    `rule` is the name of the method that the report blames. `retell` may describe the run in its own way.
     """
     __tracebackhide__ = True
     error = game.error
@@ -84,10 +92,9 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
         plain_claim=_plain_claim(error, game.recipe_class),
     )
     if retell and steps:  # the caller has its own way to describe the run
-        lines = tuple(retell(game, replay))
-        finding = replace(finding, how=tr("What matters in this run:"), lines=lines)
+        finding = replace(finding, how="", sections=tuple(retell(game, replay)))
     finding = replace(finding, printed=printed.text, grader=game.run.other)  # `other` is the grader's own client
-    finding.refute(LostGame(game))  # raises the error; `grade --again` can repeat this game
+    finding.refute(LostGame(game, finding.sections))  # raises the error; `grade --again` can repeat this game
 
 
 def _is_repeatable(replay: Replay, game: Game) -> bool:
