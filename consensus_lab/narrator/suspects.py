@@ -32,10 +32,10 @@ CLUES = (
     terms.acts_on_old_term,
     terms.erased_vote,
     terms.counts_old_replies,
+    terms.answers_for_a_minority,
     terms.two_leaders_in_a_term,
     entries.lost_entry,
     answers.ignored_veto,
-    answers.answered_alone,
 )
 
 

@@ -29,7 +29,7 @@ def mark_of(lesson, name):
     return marked(project, bug)
 
 
-SYMPTOMS = ("no timer running", "fails here", "only 1 of")
+SYMPTOMS = ("no timer running", "the wait goes on", "only 1 of", "leads directly")
 """These reasons are seldom right about a new bug, so a report tells them as facts."""
 REASONS = [
     ("20", "VotesBeforeItWrites", "is sent before Prepared is on disk"),
@@ -39,11 +39,11 @@ REASONS = [
     ("20", "AnnouncesBeforeItWrites", "before its record is on disk"),
     ("20", "WaitsForAUsualVote", "sets a timer"),
     ("20", "WaitsForEver", "no timer running"),
-    ("20", "TiresOfAnswering", "fails here"),
+    ("20", "TiresOfAnswering", "the wait goes on"),
     ("20", "OnlyS1Coordinates", "No message arrives after it"),
     ("21", "LeadsOnAfterACrash", "right after its restart"),
     ("21", "TruncatesAlways", "discards an entry"),
-    ("21", "ResetsTimerEagerly", "fails here"),
+    ("21", "ResetsTimerEagerly", "the wait goes on"),
     ("21", "VoteNotSaved", "had voted_for="),
     ("21", "ForgetsVoteOnStepDown", "clears voted_for="),
     ("21", "CountsOldVotes", "acts on a message with term="),
@@ -51,7 +51,7 @@ REASONS = [
     ("21", "CommitsOldTerm", "older than its own election"),
     ("21", "KeepsTheLeadersSnapshotInMemory", "changes snapshot without writing a record"),
     ("21", "InstallsALateSnapshot", "It announces index"),
-    ("22", "ReadsAtAnyServer", "without asking any other server"),
+    ("22", "ReadsAtAnyServer", "leads directly"),
 ]
 
 
@@ -64,7 +64,7 @@ REASONS = [
         "CommitsWithoutAQuorum",
         "ReadsAtAnyServer",
     ],
-    covering="a guess in each project, and symptoms of a stall and of a violation",
+    covering="a guess for a commit protocol and for a log, and symptoms of a stall and of a violation",
 )
 @pytest.mark.parametrize(("lesson", "name", "reason"), REASONS, ids=[name for _, name, _ in REASONS])
 def test_the_marked_step_runs_the_faulty_rule_and_is_called_a_guess(lesson, name, reason):

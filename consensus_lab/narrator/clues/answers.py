@@ -54,7 +54,8 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
     yield from _sent_without_deciding(run, source_step, answer.value)
     if run.actor(source_step) == objector:
         # The objector itself has decided. It may have told others at once, while its record was still being written.
-        if answer.announced_in == source_step and writes(run.step(source_step)):
+        has_empty_disk = not run.world_after(answer.announced_in).journal(objector)
+        if writes(run.step(source_step)) and (answer.announced_in == source_step or has_empty_disk):
             yield Suspect(source_step, tr("It announces {answer} before its record is on disk.", **placeholders))
     else:
         is_caused_by_message = source_step in run.sending_steps  # and not by a timeout, for example
@@ -72,9 +73,10 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
         objector_decides_otherwise = other.value != answer.value and run.actor(other.decided_in) == objector
         if objector_decides_otherwise:
             yield from _contradiction(run, source_step, other, objector_sending_steps)
-    reason = "{suspect} helps to bring about {answer}, although {node} is not ready for it."
+    # The objector may have had no objection yet in this step, so only the verdict says what is wrong with the answer.
     last_help = max(objector_sending_steps, default=source_step)
-    yield Suspect(last_help, tr(reason, suspect=run.actor(last_help), **placeholders))
+    reason = "With this step, {node} helps to bring about {answer}."
+    yield Suspect(last_help, tr(reason, node=run.actor(last_help), answer=placeholders["answer"]))
 
 
 def _has_only_asked(run: Origins, objector_sending_steps: list[int], value: object) -> bool:
@@ -174,28 +176,6 @@ def _sent_without_deciding(run: Origins, source_step: int, value: object) -> Sus
 
 
 # -- any answer --------------------------------------------------------------------------------------------------------
-
-
-def answered_alone(run: Origins) -> Suspects:
-    """Suspect a step in which a server answers a client's new request at once, without consulting the other servers.
-
-    Such a server cannot know that its state is up to date.
-    """
-    for answer in run.answers:
-        # A client announces an answer when the server's reply arrives. We follow that reply back to the server.
-        is_announced_by_client = run.actor(answer.decided_in) not in run.servers
-        if not is_announced_by_client:
-            continue
-        replied_in = run.sending_steps.get(answer.decided_in, 0)  # the step in which the server sent that reply
-        replies_to_a_message = replied_in in run.sending_steps
-        if not replies_to_a_message:
-            continue
-        request = content_of(run.step(replied_in).choice)
-        is_new = all(content_of(step.choice) != request for step in run.steps[: replied_in - 1])
-        is_from_client = run.actor(run.sending_steps[replied_in]) not in run.servers
-        has_peers = len(run.cluster_of(run.actor(replied_in))) > 1
-        if is_new and is_from_client and has_peers:
-            yield Suspect(replied_in, tr("It answers a new request without asking any other server."))
 
 
 def last_resort(run: Origins) -> Suspects:

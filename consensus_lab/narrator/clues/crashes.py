@@ -173,7 +173,8 @@ def _is_meant_to_survive(run: Origins, name: str, value: object) -> bool:
     """Guess whether the user wants the field `name` to survive a crash. `value` is one of its values.
 
     We assume so if some server would restore another value of it from its disk at the end of the run than at the start.
-    We also assume so if it is a number, a string or a tuple, and every step that changes it writes a record.
+    We also assume so if it is a number, a string or a tuple, and every step that changes it writes a record. That says
+    nothing about a field of an inner process, such as ``log.delivered``, because the record may be the outer one's.
     """
     end = len(run.steps)
     for server in run.servers:
@@ -181,7 +182,7 @@ def _is_meant_to_survive(run: Origins, name: str, value: object) -> bool:
             return True
     is_plain = isinstance(value, int | str | tuple) and not isinstance(value, Enum)
     changing_steps = (number for number in run.numbers if name in run.changed_fields(number))
-    return is_plain and all(writes(run.step(number)) for number in changing_steps)
+    return is_plain and "." not in name and all(writes(run.step(number)) for number in changing_steps)
 
 
 def _with_field(world: World, me: Address, name: str, value: object) -> World:

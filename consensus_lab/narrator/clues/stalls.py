@@ -11,6 +11,7 @@ from collections.abc import Collection, Sequence
 from itertools import pairwise
 
 from consensus_lab.kernel import Address, Decide, Disconnected, Violation
+from consensus_lab.kernel.trace import NO_RULE
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects, as_symptoms
 from consensus_lab.narrator.events import content_of
@@ -185,7 +186,7 @@ def _waits_too_long(run: Origins, waiting: Address) -> Suspects:
 
 def _lack_of_timer(run: Origins, server: Address, number: int) -> str:
     """Say why it matters that a server has no timer. The step `number` is blamed only if a rule has run in it."""
-    if not number or run.step(number).rule != "no rule":
+    if not number or run.step(number).rule not in NO_RULE:
         return tr("{node} has no timer running at the end, so perhaps this rule should have set one.", node=server)
     had_leader = bool(run.elections) or any(run.leads(node, after=0) for node in run.servers)
     has_leader = any(run.leads(node, after=len(run.steps)) for node in run.servers)
@@ -200,7 +201,10 @@ def _last_chance_for_a_timer(run: Origins, server: Address) -> int:
     That is its last step that was a restart, or that began with a timer still running. Failing that, it is the last
     step in which the server ran a rule, or else 0.
     """
-    own_steps = [number for number in _steps_with_a_rule(run) if run.actor(number) == server]  # the latest first
+    own_steps = []  # the latest first; a restart counts even if the server has no rule for it
+    for number in run.earlier_steps_of(server, before=len(run.steps) + 1):
+        if run.step(number).rule or type(run.step(number).choice) is Recover:
+            own_steps.append(number)
     for number in own_steps:
         had_a_timer = run.world_after(number - 1).machines[server].timers
         if had_a_timer or type(run.step(number).choice) is Recover:
@@ -288,7 +292,7 @@ def _failed_attempt(run: Origins, waiting: Address, leaders: Sequence[Address]) 
     attempt = max(attempts, key=len)
     culprit = _sender_of_useless_message(run, attempt, has_leader=bool(leaders)) or attempt[-1]
     initiator = run.actor(run.sending_steps[attempt[0]])
-    yield Suspect(culprit, tr("An attempt by {node} fails here.", node=initiator))
+    yield Suspect(culprit, tr("A message from {node} leads to this step, but the wait goes on.", node=initiator))
 
 
 def _beginnings_of_attempts(run: Origins, waiting: Address, leaders: Sequence[Address]) -> list[int]:

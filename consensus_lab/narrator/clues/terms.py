@@ -7,6 +7,7 @@ one by their names.
 from __future__ import annotations
 
 import re
+from collections.abc import Collection
 from typing import Any
 
 from consensus_lab.kernel import Address
@@ -133,35 +134,56 @@ def erased_vote(run: Origins) -> Suspects:
 
 
 def counts_old_replies(run: Origins) -> Suspects:
-    """Suspect a server that starts a new round of requests, but keeps the replies that it collected in an earlier
-    round.
+    """Suspect a candidate that starts a new election, but keeps the votes that it collected in an earlier one.
 
-    The sign is that it wins an election, or answers a client, although only a minority has replied since it last asked.
+    The sign is that it wins, although only a minority has replied since it last asked.
     """
-    success_steps = list(run.elections)
-    ends_at_a_client = run.actor(len(run.steps)) not in run.servers
-    if ends_at_a_client:
-        success_steps.append(run.last_rule_step)  # the step in which a server answered that client
-
-    for success_step in success_steps:
-        me = run.actor(success_step)
-        # Follow the deciding reply back to the step that sent it, and from there to the step that asked for it.
-        # `sending_steps` maps a step in which a message arrives to the step that sent it. 0 stands for no step.
-        replied_in = run.sending_steps.get(success_step, 0)
-        asked_in = run.sending_steps.get(replied_in, 0)
-        if not asked_in or run.actor(asked_in) != me:
+    for election in run.elections:
+        asked_in, heard = _minority_behind(run, election)
+        if not asked_in:
             continue
-        heard = _heard_from(run, me, after=asked_in, until=success_step)
-        cluster = run.cluster_of(me)
-        if 2 * len(heard.intersection(cluster)) > len(cluster):
-            continue  # a majority has really replied
         # Look for a field, such as a set of votes, that names a silent peer both before and after the new request.
-        unheard = sorted(set(cluster) - heard)
-        for name in fields_read(run.step(success_step), run.world_after(success_step - 1)):
+        me = run.actor(election)
+        unheard = sorted(set(run.cluster_of(me)) - heard)
+        for name in fields_read(run.step(election), run.world_after(election - 1)):
             for peer in unheard:
-                if _mentions(run, asked_in - 1, me, name, peer) and _mentions(run, asked_in, me, name, peer):
+                if _contains(run, asked_in - 1, me, name, peer) and _contains(run, asked_in, me, name, peer):
                     reason = "{suspect} asks again but keeps {node} in {field}."
                     yield Suspect(asked_in, tr(reason, suspect=me, node=peer, field=name))
+
+
+def answers_for_a_minority(run: Origins) -> Suspects:
+    """Suspect the step that gives a client its wrong answer, if only a minority has replied since the server asked.
+
+    The run does not show why: the quorum may be too small, or the server may count old replies, or one reply twice.
+    """
+    ends_at_a_client = run.actor(len(run.steps)) not in run.servers
+    answered_in = run.sending_steps.get(len(run.steps), 0)
+    if not ends_at_a_client or not answered_in:
+        return
+    asked_in, heard = _minority_behind(run, answered_in)
+    if asked_in:
+        me = run.actor(answered_in)
+        reason = "{node} answers after hearing from {count} of {all} servers, itself included, since step {step}."
+        sentence = tr(reason, node=me, count=len(heard), all=len(run.cluster_of(me)), step=asked_in)
+        yield Suspect(answered_in, sentence, other=asked_in)
+
+
+def _minority_behind(run: Origins, number: int) -> tuple[int, set[Address]]:
+    """The step that asked for the reply which arrives in this step, and the servers that have been heard since.
+
+    The number is 0 if this step handles no reply, or if those servers are a majority.
+    """
+    me = run.actor(number)
+    # `sending_steps` maps a step in which a message arrives to the step that sent it. 0 stands for no step.
+    replied_in = run.sending_steps.get(number, 0)
+    asked_in = run.sending_steps.get(replied_in, 0)
+    if not asked_in or run.actor(asked_in) != me or run.actor(replied_in) not in run.servers:
+        return 0, set()
+    cluster = run.cluster_of(me)
+    heard = _heard_from(run, me, after=asked_in, until=number).intersection(cluster)
+    is_majority = 2 * len(heard) > len(cluster)
+    return 0 if is_majority else asked_in, heard
 
 
 def _heard_from(run: Origins, me: Address, after: int, until: int) -> set[Address]:
@@ -173,9 +195,13 @@ def _heard_from(run: Origins, me: Address, after: int, until: int) -> set[Addres
     return heard
 
 
-def _mentions(run: Origins, number: int, me: Address, name: str, peer: Address) -> bool:
-    """Whether a field of the node `me` contains the address `peer` after this step, in a value of any shape."""
-    return repr(peer) in repr(run.fields_after(number, me).get(name))
+def _contains(run: Origins, number: int, me: Address, name: str, peer: Address) -> bool:
+    """Whether the address `peer` is a member or a key of a field of the node `me` after this step.
+
+    An address that lies deeper does not count, because it may belong to another round, as in a table of sets.
+    """
+    value = run.fields_after(number, me).get(name)
+    return isinstance(value, Collection) and not isinstance(value, str | bytes) and peer in value
 
 
 def two_leaders_in_a_term(run: Origins) -> Suspects:
