@@ -223,7 +223,8 @@ def _misled_by_peer(run: Origins, entry: Announced, election_step: int) -> Suspe
             yield Suspect(loss_step, tr(reason, suspect=peer, node=me))
     elif not election_step and _was_told_to_commit(run, entry):
         reason = "A message from {suspect} lets {node} deliver an entry that {suspect} itself lacks."
-        yield Suspect(sent_in, tr(reason, suspect=peer, node=me))
+        # The peer is often right to send it, and has been given the wrong entries earlier.
+        yield Suspect(sent_in, tr(reason, suspect=peer, node=me), is_symptom=True)
 
 
 def _stored_at_wrong_index(run: Origins, entry: Announced) -> Suspects:
