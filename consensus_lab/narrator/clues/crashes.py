@@ -86,9 +86,16 @@ def _blame_for_records(run: Origins, crash_step: int, crash: Crash, lost: Sequen
     elif crash.kept and first_lost_step:
         # The crash has saved some records. Blame a step that forced both the last saved one and the first lost one.
         last_kept_step = writing_steps[len(lost)]  # it wrote the newest record that has survived
-        if last_kept_step == first_lost_step and Force(lost[0]) in run.step(first_lost_step).asked:
+        falls_between = last_kept_step == first_lost_step and Force(lost[0]) in run.step(first_lost_step).asked
+        if falls_between and not _writes_again(run, crash.node, lost, after=crash_step):
             reason = "The crash in step {step} falls between its writes, so {record} is lost."
             yield Suspect(first_lost_step, tr(reason, **placeholders))
+
+
+def _writes_again(run: Origins, node: Address, records: Sequence[object], after: int) -> bool:
+    """Whether a node makes up for all these lost records later, as a follower does when it is synchronized again."""
+    later_steps = [run.step(number) for number in run.numbers[after:] if run.actor(number) == node]
+    return all(any(Force(record) in step.asked for step in later_steps) for record in records)
 
 
 def _sends_too_early(step: WorldStep) -> bool:
