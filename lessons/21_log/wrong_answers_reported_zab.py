@@ -1,7 +1,7 @@
 """Bugs of Apache ZooKeeper, carried over to the reference ZAB.
 
 Each names its number at https://issues.apache.org/jira/browse/. What went wrong is
-taken from the commit that mends it.
+taken from the commit or pull request that mends it.
 """
 
 from consensus_lab.grading.projects import bug
@@ -202,6 +202,37 @@ class WritesBehindTheCut(Server):
             self.restore(record)
         else:
             super().save(record, ctx)
+
+
+@bug("Crashes")
+class KeepsAnUnwrittenRepair(Server):
+    """after it has cut its history, it writes the new entries only at NewLeader, and
+    keeps them in memory if the connection breaks before that
+
+    ZOOKEEPER-5094
+    """
+
+    has_cut = False
+    unwritten = ()
+
+    def save(self, record, ctx):
+        if isinstance(record, Truncate) and record.keep < self.length():
+            self.has_cut = True
+        if self.has_cut and isinstance(record, Proposal):
+            self.restore(record)
+            self.unwritten += (record,)
+            return
+        if isinstance(record, NewLeader):
+            for entry in self.unwritten:
+                ctx.force(entry)
+            self.has_cut = False
+            self.unwritten = ()
+        super().save(record, ctx)
+
+    def become(self, state, leader=None):
+        super().become(state, leader)
+        self.has_cut = False
+        self.unwritten = ()
 
 
 @bug("Crashes")
