@@ -33,6 +33,7 @@ from consensus_lab.grading.runner.events import Ending, Events, results_of
 from consensus_lab.grading.runner.later_release import with_later_release_excused
 from consensus_lab.grading.runner.stages import StagesInParallel
 from consensus_lab.grading.runner.warm_process import warm_start
+from consensus_lab.grading.tasks import stages_with_parts
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.bad_input import BadInput
@@ -303,7 +304,7 @@ class Grading:
             self._judged.explain(events)
             excuse_absent(self._book, events)
 
-        results = with_safety_first(list(results_of(lesson, [visible, hidden])))
+        results = with_safety_first(list(results_of(lesson, [visible, hidden])), stages_with_parts(lesson))
         errors = [result.message for result in results_of(lesson, [visible]) if result.status == "error"]
         absent = {result.exercise for result in results if result.status == "absent"}
         present = [exercise.name for exercise in lesson.exercises if exercise.name not in absent]

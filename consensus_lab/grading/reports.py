@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import json
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Any
 from xml.etree import ElementTree
 
@@ -27,6 +27,10 @@ LENT = (
 )
 HALVED = "Test {number} is essential: as long as it fails, the other tests of {exercise} earn only half their points."
 """This sentence avoids the word "unsafe", because a rule that merely does nothing may also fail a test of safety."""
+LATER_PARTS_HALVED = (
+    "Test {number} is essential: as long as it fails, the parts of {exercise} after the first failing one earn only "
+    "half their points."
+)
 SHORTCOMING = "A note on {exercise}, which costs no points: {sentence}"
 FOUND_BY_EXTRA = "The extra stage {number} found this run, but the run does not depend on anything in that stage."
 CUT_SHORT = (
@@ -175,9 +179,14 @@ class Report:
         for result in visible:
             if result.unsafe:
                 first_unsafe_test.setdefault(result.exercise, result.number)
-        exercises_with_points = without_repeats(result.exercise for result in visible if result.earned)
-        halved = [name for name in exercises_with_points if name in first_unsafe_test]
-        return tuple(tr(HALVED, number=first_unsafe_test[name], exercise=name) for name in halved)
+        sentences = []
+        for name, number in first_unsafe_test.items():
+            with_points = [result for result in visible if result.exercise == name and result.earned]
+            reduced = [result for result in with_points if result.earned < result.points]
+            if reduced:
+                sentence = HALVED if reduced == with_points else LATER_PARTS_HALVED
+                sentences.append(tr(sentence, number=number, exercise=name))
+        return tuple(sentences)
 
     @property
     def score(self) -> float:
@@ -323,7 +332,7 @@ class Report:
         return totals
 
 
-def with_safety_first(results: list[Result]) -> tuple[Result, ...]:
+def with_safety_first(results: list[Result], stages_with_parts: Collection[str] = ()) -> tuple[Result, ...]:
     """Halve the points of each exercise in which a test has found a safety violation.
 
     One unsafe run makes a protocol worthless, but most tests never meet that run and still pass. Halving keeps such an
@@ -331,14 +340,21 @@ def with_safety_first(results: list[Result]) -> tuple[Result, ...]:
 
     If only a hidden test has found the violation, only hidden tests are halved. Otherwise the visible points would
     reveal the hidden result.
+
+    A stage with parts is written one part at a time, so a part that is still unwritten often finds a violation. The
+    parts that pass before the first failing one therefore keep their full points.
     """
     results = _charged_to_the_main_mark(results)
+    finished_parts: list[Result] = []
+    for stage in stages_with_parts:
+        parts = [result for result in results if result.exercise == stage and not result.hidden]
+        finished_parts += takewhile(lambda part: part.status == "pass", parts)
     unsafe = {result.exercise for result in results if result.unsafe}
     visibly_unsafe = {result.exercise for result in results if result.unsafe and not result.hidden}
     adjusted = []
     for result in results:
         halved_exercises = unsafe if result.hidden else visibly_unsafe
-        if result.exercise in halved_exercises:
+        if result.exercise in halved_exercises and result not in finished_parts:
             adjusted.append(replace(result, earned=result.earned / 2))
         else:
             adjusted.append(result)

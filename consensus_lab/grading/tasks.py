@@ -64,6 +64,14 @@ def parts_of(stage: Exercise, handout: str) -> list[StagePart]:
     return parts
 
 
+def stages_with_parts(lesson: Lesson) -> list[str]:
+    """Return the names of a project's stages that have parts. Points depend on this, so no translation is read."""
+    if not lesson.is_project or not (lesson.folder / "README.md").is_file():
+        return []
+    handout = lesson.read("README.md")
+    return [stage.name for stage in lesson.exercises if parts_of(stage, handout)]
+
+
 def experiment_after(stage: Exercise, handout: str) -> str:
     """Return what to try on real servers after a stage: its row in the handout's section "On real servers"."""
     section = REAL_SERVERS.search(handout)

@@ -14,6 +14,7 @@ from consensus_lab.grading.authoring.wrong_answers import wrong_answers
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import Report, Result, gradescope, with_safety_first
+from consensus_lab.grading.tasks import stages_with_parts
 from consensus_lab.grading.workbook import start
 
 PROTOCOLS = ("ping", "two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "election", "zab")
@@ -57,6 +58,21 @@ def test_only_the_unsafe_exercise_is_halved():
     assert [result.earned for result in report.results] == [1, 0, 2, 0]
     (halved,) = report.halved
     assert halved == "Test 1.1 is essential: as long as it fails, the other tests of Rule earn only half their points."
+
+
+def report_on_parts(*results: Result) -> Report:
+    parts = [replace(result, exercise="Leader", number=f"2.{place}") for place, result in enumerate(results, 1)]
+    return Report("21_log", "exercise.py", with_safety_first(parts, stages_with_parts(find_lesson("log"))))
+
+
+def test_the_parts_before_the_first_failing_one_keep_their_points():
+    stalled = replace(UNSAFE, unsafe=False)
+    report = report_on_parts(PASSED, stalled, PASSED, UNSAFE, replace(PASSED, hidden=True))
+    assert [result.earned for result in report.results] == [2, 0, 1, 0, 1]
+    assert "the parts of Leader after the first failing one earn only half" in report.halved[0]
+
+    report = report_on_parts(PASSED, PASSED, stalled, UNSAFE)
+    assert (report.score, report.halved) == (4, ())
 
 
 def test_a_hidden_failure_shows_in_nothing_that_a_student_sees():
