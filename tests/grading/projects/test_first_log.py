@@ -162,3 +162,14 @@ def test_a_log_without_a_disk_is_not_blamed_for_that_until_a_server_restarts(tmp
     report = output_of("grade", str(book.exercise), "2")
     assert "only 2 of 5 servers have in their logs" in report
     assert not re.search("no disk|on disk", report)
+    assert "SameLog" in report
+    assert " 6/15 " in report, "the parts 2.1 and 2.2 keep their points"
+
+
+def test_a_follower_that_ignores_pings_gets_a_remark_that_costs_no_points(tmp_path: Path):
+    restless = next(attempt for attempt in attempts_at("21") if attempt.name == "ping-does-not-reset-the-wait")
+    book = start(find_lesson("21_log"), tmp_path)
+    book.write(restless.text())
+    _, goes_on, *_ = grade(book, only="Leader", briefly=True, explain=False).results
+    assert re.search(r"s\d gives up on its leader \d times in 5 s", goes_on.message)
+    assert goes_on.earned == goes_on.points
