@@ -21,6 +21,7 @@ from consensus_lab.cli.grade_report import (
     print_lines,
     tell,
 )
+from consensus_lab.cli.learn_reading import part_for_hints
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
@@ -421,14 +422,16 @@ def hint(lesson: str, named: str, every: bool) -> None:
     if not named:
         point_out_missing_dot("learn hint", lesson, book)
     exercise = book.lesson.exercise_named(named) if named else book.next
-    all_hints = book.lesson.hints(exercise)
-    shown_hints = all_hints if every else book.hint(exercise)  # `hint` reveals one more with each call.
+    part = "" if every else part_for_hints(book, exercise)
+    all_hints = book.lesson.hints(exercise, part)
+    shown_hints = all_hints if every else book.hint(exercise, part)  # `hint` reveals one more with each call.
     click.secho(f"{exercise.number} {exercise.name}: {exercise.question}", bold=True)
     for text in shown_hints:
         print_lines("", *paragraphs(text))
 
     hints_left = len(all_hints) - len(shown_hints)
-    footer = tr("{left} more: ask again.", left=hints_left) if hints_left else tr("That was the last hint.")
+    no_more = tr("That was the last hint for part {part}.", part=part) if part else tr("That was the last hint.")
+    footer = tr("{left} more: ask again.", left=hints_left) if hints_left else no_more
     click.secho("\n" + footer, dim=True)
     if exercise in book.absent:
         print_lines(*offer_absent_exercises(book))

@@ -8,9 +8,10 @@ from dataclasses import dataclass
 import click
 
 from consensus_lab.cli import in_rows
-from consensus_lab.cli.grade_report import rows_of, styled_line
-from consensus_lab.grading.lessons import Exercise, Lesson
-from consensus_lab.grading.reports import Report
+from consensus_lab.cli.grade_report import not_passed, rows_of, styled_line
+from consensus_lab.grading.failure import SavedRun
+from consensus_lab.grading.lessons import Exercise, Lesson, part_of_hint
+from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.tasks import StagePart, experiment_after, parts_of, task_of
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
@@ -34,6 +35,7 @@ class Reading:
     is_whole_handout: bool = False
     page: int = 0
     ticks: str = ""  # the line that names this part of a stage among the others
+    failure: Result | None = None  # how the learner's code fails this part, unless it already fails an earlier one
 
     @classmethod
     def of_handout(cls, lesson: Lesson) -> Reading | None:
@@ -58,10 +60,10 @@ class Reading:
             return cls.of_stage(book.lesson, stage)
         results = report.exercises.get(stage.name, ()) if report else ()
         passed = {result.number for result in results if result.status == "pass"}
-        reached = book.reached(report).get(stage.name, 0)
-        # Once all parts have been written, the open one is the first that fails now.
-        open_parts = parts[reached:] or [part for part in parts if part.number not in passed] or parts[-1:]
-        return cls(open_parts[0].text, ticks=_ticks(parts, open_parts[0], passed))
+        part = _open_part(book, stage, report) or parts[-1]
+        failures = not_passed(results)
+        fails_here = bool(failures) and failures[0].number == part.number and failures[0].status == "fail"
+        return cls(part.text, ticks=_ticks(parts, part, passed), failure=failures[0] if fails_here else None)
 
     @classmethod
     def to_begin(cls, book: Workbook) -> Reading | None:
@@ -74,6 +76,11 @@ class Reading:
         except BadInput:
             return None  # The grading will report what is wrong with the file.
         return cls.of_task(book, book.next) if is_new else None
+
+    @property
+    def run(self) -> SavedRun | None:
+        """The run of the `failure`, if it was saved."""
+        return self.failure.shown.run if self.failure else None
 
     def press(self, key: str) -> bool:
         """Turn the page, and return whether the key was meant for that."""
@@ -93,6 +100,8 @@ class Reading:
             place = tr("Stage {number} of {count}", number=stage.number, count=len(book.lesson.exercises))
             title = click.style(f"{book.lesson.title}   ", bold=True) + click.style(place, dim=True)
             heading = [title, self.ticks or where_to_write(book)]
+            if self.failure is not None:
+                heading.append(_failure_line(self.failure))
             keys.insert(1, tr("w whole handout"))
         elif Reading.of_stage(book.lesson, stage):
             keys.insert(1, tr("t task"))
@@ -124,6 +133,29 @@ def _styled_rows(markdown: str, width: int) -> list[str]:
 def _handout(lesson: Lesson) -> str:
     whole = Reading.of_handout(lesson)
     return whole.text if whole else ""
+
+
+def _open_part(book: Workbook, stage: Exercise, report: Report | None) -> StagePart | None:
+    """Return the first part that has never passed, or else the first that fails now. There may be neither."""
+    parts = parts_of(stage, _handout(book.lesson))
+    reached = book.reached(report).get(stage.name, 0)
+    results = report.exercises.get(stage.name, ()) if report else ()
+    failing = {result.number for result in not_passed(results)}
+    open_parts = parts[reached:] or [part for part in parts if part.number in failing]
+    return open_parts[0] if open_parts else None
+
+
+def part_for_hints(book: Workbook, stage: Exercise, report: Report | None = None) -> str:
+    """Return the number of the open part, or "" if the hints of the whole exercise are to be shown."""
+    has_hints_by_part = any(part_of_hint(hint) for hint in book.lesson.hints(stage))
+    part = _open_part(book, stage, report) if has_hints_by_part else None
+    return part.number if part else ""
+
+
+def _failure_line(failure: Result) -> str:
+    """Return the line that says what goes wrong in the learner's run, with the key that plays it."""
+    line = click.style("✗ " + tr("Your code: {failure}", failure=failure.shown.summary), fg="red")
+    return f"{line}   {click.style(tr('b watch it'), bold=True)}" if failure.shown.run else line
 
 
 def _ticks(parts: list[StagePart], current: StagePart, passed: set[str]) -> str:

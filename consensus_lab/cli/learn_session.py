@@ -20,7 +20,7 @@ import click
 from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width
 from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure, with_blank_line
 from consensus_lab.cli.learn_quiz import PredictionQuiz
-from consensus_lab.cli.learn_reading import Reading, live_offer, reading_keys, where_to_write
+from consensus_lab.cli.learn_reading import Reading, live_offer, part_for_hints, reading_keys, where_to_write
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
@@ -80,6 +80,8 @@ class LearnSession:
     grades_all_next: bool = False  # whether the next grading covers all stages of a project
     returns: bool = False  # whether the steps or the start page have opened it, so that q leads back to them
     reading: Reading | None = None  # the part of a project's handout that has the screen until the next grading
+    opens_part: bool = False  # whether the next grading only looks for the failure that opens a part's text
+    opening: Reading | None = None  # the text with that failure, which stays within reach until the next grading
 
     @classmethod
     def of(cls, book: Workbook) -> LearnSession:
@@ -98,6 +100,7 @@ class LearnSession:
         self.below = []  # the lines below the result, such as a hint
         self.report = None
         self.reading = None
+        self.opening = None
         self.presses_of_v = 0
         if asking and not self.book.lesson.is_project:
             self.questions = PredictionQuiz.of(self.book, self.exercise, self.questions)
@@ -119,16 +122,25 @@ class LearnSession:
         """Grade the current exercise or all stages, and store the result."""
         grades_all = self.grades_all_next
         self.grades_all_next = False
+        opens_part = self.opens_part
+        self.opens_part = False
         only = "" if grades_all else self.exercise.name
         try:
             # `own_work` removes the points for exercises that the library has solved, and not the student.
-            self.report = grade(self.book, only=only, start=self.start).own_work()
+            self.report = grade(self.book, only=only, briefly=opens_part, start=self.start).own_work()
         except GraderFailed as error:
             self.below = [str(error)]
             self.is_judged = False
             return
         # "unjudged" means that the machine or the grader kept a test from finishing.
         self.is_judged = self.report.status != "unjudged"
+        if opens_part and not self.has_passed:
+            # This grading has stopped at its first failure, so its points are neither shown nor stored.
+            self.book.remember(reached=self.book.reached(self.report))
+            self.opening = self._task_text
+            self.reading = self.opening
+            self.report = None
+            return
 
         if self.questions is not None and not self.questions.open_indexes and not self.has_passed:
             # All answers in the quiz are right, but the exercise still fails. Hide the quiz to show that failure.
@@ -141,13 +153,13 @@ class LearnSession:
         if storage_error:
             self.below = [tr("Your progress was not saved: {not_stored}", not_stored=storage_error)]
         elif has_advanced and not self.has_passed and not grades_all:
-            # The next part fails only because it is not written yet, so its text helps more than its failure.
+            # The next part is not written yet, so its text gets the screen, and its failure only a line.
             task = self._task_text
             self.reading = task if task and task.ticks else None
 
     @property
     def _task_text(self) -> Reading | None:
-        return Reading.of_task(self.book, self.exercise, self.report)
+        return self.opening or Reading.of_task(self.book, self.exercise, self.report)
 
     @property
     def is_absent(self) -> bool:
@@ -191,6 +203,8 @@ class LearnSession:
         self.presses_of_v = self.presses_of_v + 1 if key == "v" else 0
         if self.reading is not None and self.reading.press(key):
             return False
+        if key == "b" and self._watch(self.opening or self.reading):
+            return False
         self.reading = None
         if key in ("t", "w"):
             self.reading = self._task_text if key == "t" else Reading.of_handout(self.book.lesson)
@@ -228,16 +242,30 @@ class LearnSession:
             self.below = list(actions[key]())
         return False
 
+    def _watch(self, text: Reading | None) -> bool:
+        """Play the run that opens a part's text, and return whether there is one. Then the screen is as before."""
+        if text is None or text.run is None:
+            return False
+        self.below = open_screen(f"play {shell_word(text.run.trace)} --step 0")
+        if self.below:
+            self.reading = None  # The text would hide the error.
+        return True
+
     def _go_to(self, exercise: Exercise) -> None:
         self.exercise = exercise
         self.report = None
+        self.opening = None
         self.questions = None
 
     def open_reading(self, reading: Reading | None) -> bool:
-        """Show a text, if there is one, until the file is saved. Return whether the stage must be graded instead."""
+        """Show a text, if there is one, until the file is saved. Return whether the stage must be graded.
+
+        A part needs a grading, too, because its text opens with the failure of the code so far.
+        """
         self.reading = reading
         self.graded_text = self._read_files()
-        return reading is None
+        self.opens_part = reading is not None and bool(reading.ticks)
+        return reading is None or self.opens_part
 
     def _go_to_lesson(self, lesson: Lesson) -> bool:
         self.book = self._workbook_beside(lesson)
@@ -645,7 +673,8 @@ class LearnSession:
             yield tr("o open the screen where it fails")
         if self._picture and not self._picture.sections:  # A report with several pages names this key itself.
             yield tr("v picture")
-        if self._picture and self._picture.is_whole_run:
+        has_opening_run = self.opening is not None and self.opening.run is not None
+        if has_opening_run or (self._picture and self._picture.is_whole_run):
             yield tr("b watch this whole run")
         elif self._picture and self._may_find_harm:
             yield tr("b run it until it breaks")
@@ -657,11 +686,14 @@ class LearnSession:
 
     def _hints(self) -> Iterator[str]:
         """Show the hints so far and one more. After the last one, show where the rule differs from our solution."""
-        hints = self.book.hint(self.exercise)
+        part = part_for_hints(self.book, self.exercise, self.report)
+        hints = self.book.hint(self.exercise, part)
         yield from paragraphs("\n\n".join(hints))
-        hints_left = len(self.book.lesson.hints(self.exercise)) - len(hints)
+        hints_left = len(self.book.lesson.hints(self.exercise, part)) - len(hints)
         if hints_left:
             yield tr("({left} more: press h again)", left=hints_left)
+        elif part:
+            yield tr("(That was the last hint for part {part}.)", part=part)
         else:
             yield tr("(That was the last hint.)")
             yield from self.book.difference(self.exercise)

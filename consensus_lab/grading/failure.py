@@ -6,14 +6,17 @@ The process of the tests sends a `Failure` to the grader as JSON. Its texts are 
 from __future__ import annotations
 
 import os
+import re
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel.python_errors import followed
 from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.facts import SENTENCE_END
 from consensus_lab.sim.trace_files import command
 
 LOOK = "Look at it: {command}"
+COLON = re.compile(": |：")
 
 
 class SavedRun(NamedTuple):
@@ -63,6 +66,12 @@ class Failure(NamedTuple):
     def headline(self) -> str:
         """What a student reads first."""
         return self._with_advice(self.plain_reason or self.reason)
+
+    @property
+    def summary(self) -> str:
+        """Only what has happened, for a single line. An exception loses its message and its place in the file."""
+        sentence = SENTENCE_END.split(self.headline, maxsplit=1)[0]
+        return COLON.split(sentence, maxsplit=1)[0] if self.has_raised else sentence
 
     @property
     def details(self) -> list[str]:

@@ -72,6 +72,12 @@ def is_secret(file: str) -> bool:
     return SECRET.match(file) is not None
 
 
+def part_of_hint(hint: str) -> str:
+    """The number of the part that a hint's heading names, such as "2.1", or "" if it is for the whole exercise."""
+    number = re.match(r"\d+\.\d+\b", hint)
+    return number[0] if number else ""
+
+
 @dataclass(frozen=True)
 class Exercise:
     """A class in which the student must write one method, or a few. Such a method is called a rule.
@@ -313,13 +319,15 @@ class Lesson:
         names = ", ".join(exercise.name for exercise in self.exercises)
         raise BadInput(f"{self.name} has no {self._noun} {text!r}; it has 1 to {len(by_name)}: {names}")
 
-    def hints(self, exercise: Exercise) -> tuple[str, ...]:
+    def hints(self, exercise: Exercise, part: str = "") -> tuple[str, ...]:
         """The hints for an exercise, from a gentle question to the shape of the code.
 
-        In hints.md each exercise has a heading `## NAME`, and each of its hints begins with `### `.
+        In hints.md each exercise has a heading `## NAME`, and each of its hints begins with `### `. A hint for one
+        part of a stage begins with its number, as in `### 2.1 A question`. With `part`, other parts get no hints.
         """
         sections = self.sections(self.in_my_language("hints.md"))
-        return tuple(hint.strip() for name, hint in sections if name == exercise.name)
+        hints = [hint.strip() for name, hint in sections if name == exercise.name]
+        return tuple(hint for hint in hints if not part or part_of_hint(hint) in ("", part))
 
     def sections(self, file: str) -> Iterator[tuple[str, str]]:
         """Yield each `### ` subsection of a Markdown file, paired with the first word of the `## ` heading above it."""

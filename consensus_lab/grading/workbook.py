@@ -155,7 +155,7 @@ class Workbook:
     #   skipped      the warm-ups that the student has skipped
     #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
     #   reached      by stage of a project: how many of its first tests have ever passed together
-    #   hints        by exercise: how many hints were shown
+    #   hints        by exercise, or by the number of a stage's part: how many hints were shown
     #   versions     by exercise: a checksum of the code with which it passed
     #   points       by exercise: the points that it earned when it was last graded, if all of its tests ran
     #   failed       by exercise: a checksum of the code with which it failed when it was last graded
@@ -424,15 +424,16 @@ class Workbook:
         """The stored lines that say where this exercise first acted differently from the library's solution."""
         return tuple(self.progress.get("differences", {}).get(exercise.name, ()))
 
-    def hint(self, exercise: Exercise) -> tuple[str, ...]:
-        """Reveal one more hint for an exercise, and return all its hints that are revealed so far."""
+    def hint(self, exercise: Exercise, part: str = "") -> tuple[str, ...]:
+        """Reveal one more hint for an exercise or for one part of it, and return those that are revealed so far."""
         revealed = dict(self.progress.get("hints", {}))
-        hints = self.lesson.hints(exercise)
-        revealed[exercise.name] = min(revealed.get(exercise.name, 0) + 1, len(hints))
+        hints = self.lesson.hints(exercise, part)
+        key = part or exercise.name
+        revealed[key] = min(revealed.get(key, 0) + 1, len(hints))
         error = self.remember(hints=revealed)
         if error:
             return hints  # Without a stored count, the student could never get past the first hint.
-        return hints[: revealed[exercise.name]]
+        return hints[: revealed[key]]
 
     # -- files -------------------------------------------------------------------------------------------------------
 

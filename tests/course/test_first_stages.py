@@ -8,14 +8,16 @@ from click import unstyle
 from click.testing import CliRunner
 
 from consensus_lab.board.text import width_of
-from consensus_lab.cli import main
+from consensus_lab.cli import learn_session, main
 from consensus_lab.cli.grade_report import rows_of, shortened_pass
 from consensus_lab.cli.learn_reading import FORWARD, Reading
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons, recognized
 from consensus_lab.grading.tasks import parts_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.site.handouts import page
 from tests.bench.projects_audit import Attempt
 
@@ -143,17 +145,30 @@ def save(session: LearnSession, text: str) -> str:
 
 
 @pytest.mark.long
-def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones():
+def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones(monkeypatch: pytest.MonkeyPatch):
     session = opened(find_lesson("log"))
     assert "press z" in save(session, Attempt("21", "1").text())
-    press(session, "n")
-    assert "[· 2.1 One server is elected] · 2.2" in shown(session)
+    assert press(session, "n")
+    session.grade()
+    assert "[· 2.1 One server is elected] · 2.2 · 2.3 · 2.4 ✗ Your code: No leader: " in shown(session)
     assert "Ping" not in shown(session)
+    assert session.book.verdicts["Leader"] == "untested", "a grading that stops early leaves no mark"
+    press(session, "h")
+    press(session, "t")
+    assert "✗ Your code: No leader: " in shown(session)
 
     screen = save(session, Attempt("21", "2.1").text())
     assert "✓ 2.1 [· 2.2 A majority continues on its own] · 2.3" in screen
     assert "Ping(epoch, last)" in screen
     assert "FollowMe" not in screen
+    assert "has leads set to True. b watch it When the leader stops" in screen
+
+    commands = []
+    monkeypatch.setattr(learn_session, "open_screen", lambda command: commands.append(command) or [])
+    assert not press(session, "b")
+    run = session.report.exercises["Leader"][1].failure.run
+    assert words_of(*commands) == ["play", run.trace, "--step", "0"]
+    assert shown(session) == screen
 
     # A half-written part breaks the one before it. The report is about that one, but the task stays.
     screen = save(session, Attempt("21", "2.1").text().replace("FOLLOWING, ctx.sender", "FOLLOWING, 1 + None"))
@@ -165,6 +180,31 @@ def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones():
     assert "raises an exception in step" not in shown(session)
     press(session, "t")
     assert "Ping(epoch, last)" in shown(session)
+    assert "Your code:" not in shown(session), "that failure is not this part's"
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("stage", [2, 3])
+def test_each_part_has_its_own_hint_whatever_an_earlier_release_has_counted(stage: int, language: str):
+    session = opened(find_lesson("log"))
+    book = session.book
+    session.exercise = book.lesson.exercise(stage)
+    book.remember(hints={session.exercise.name: 3})
+    numbers = [part.number for part in parts_of(session.exercise, book.lesson.read("README.md"))]
+    for reached, number in enumerate(numbers):
+        book.remember(reached={session.exercise.name: reached})
+        with speaking(language):
+            press(session, "h")
+        printed = CliRunner().invoke(main, ["learn", "hint", book.typed, str(stage)]).output
+        for text in ("\n".join(session.below), printed):
+            assert [other for other in numbers if other in text] == [number]
+    assert book.progress["hints"] == {session.exercise.name: 3} | dict.fromkeys(numbers, 1)
+
+
+def test_the_line_of_a_failure_leaves_out_the_rule_and_the_details_of_an_exception():
+    assert Failure("Logs differ: s1 has a1. This violates SameLog.").summary == "Logs differ: s1 has a1."
+    raised = Failure("s1's rule learn raised IndexError: out of range (exercise.py, line 7).", has_raised=True)
+    assert raised.summary == "s1's rule learn raised IndexError"
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
