@@ -14,7 +14,7 @@ from html import escape
 from typing import Any
 
 from consensus_lab.grading.exercise_text import class_block
-from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson, part_of_hint
 from consensus_lab.grading.tasks import available_calls, experiment_after, parts_of, task_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -160,7 +160,7 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
     for hint in lesson.hints(exercise):
         heading, _, body = hint.partition("\n")
         title = heading.partition(" {#")[0]  # without its anchor
-        hints.append({"title": title, "html": as_html(body, "hint")})
+        hints.append({"title": title, "part": part_of_hint(hint), "html": as_html(body, "hint")})
     return {
         "name": exercise.name,
         "rules": exercise.rules,

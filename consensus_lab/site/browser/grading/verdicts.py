@@ -100,6 +100,7 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
         editor_lines += lines_in_details
     return result.as_json() | {
         "sentence": sentence,
+        "summary": failure.summary.replace(folder, ""),
         "question": failure.question,
         "details": details,
         "file": file,

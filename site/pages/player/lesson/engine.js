@@ -27,10 +27,10 @@
     // A bar without a value would move all the time, and take the processor from Python on a slow laptop.
     say(words, value = 0) { fill(this.bench.state, words && [make("progress", { value, "aria-label": words }), words]); }
 
-    async grade(files, only) {
+    async grade(files, only, briefly = false) {
       const tell = ({ done, total }) => this.say(lab.tr("Test {number} of {count}", { number: Math.min(done + 1, total), count: total }), done / total);
       if (this.started) this.say(lab.tr("Grading …"));
-      try { return await this.grader.grade(files, { only, tell, foreign: this.foreign }); } finally { this.say(null); }
+      try { return await this.grader.grade(files, { only, briefly, tell, foreign: this.foreign }); } finally { this.say(null); }
     }
 
     board(name, question, holder) {

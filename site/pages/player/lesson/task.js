@@ -6,6 +6,7 @@
   const { make, button, fill, built } = lab.lesson;
 
   /** @typedef {{number: string, title: string, html: string}} Part */
+  /** @typedef {{title: string, part: string, html: string}} Hint */
 
   class Task {
     hints = make("div", { "aria-live": "polite" });
@@ -14,10 +15,12 @@
     /** @type {any} The board on which a prediction or a game is answered. */
     clicks = null;
     #ticks = make("ol.work-parts");
+    #failure = make("div.work-row.work-opening", { "aria-live": "polite" });
     #text = make("div");
     /** @type {Part | undefined} */
     #shownPart;
     #shownOffers = "";
+    #keyOfShownHints = "";
 
     /** @param {any} bench */
     constructor(bench) {
@@ -35,7 +38,7 @@
       const how = exercise.kind === "game" && make("div.work-how", lab.tr("You don't need to type here. Click each step below the board, and it is written into your file."));
       const calls = exercise.calls && make("div.work-calls", make("h3", lab.tr("What you can use")), built(exercise.calls));
       fill(bench.panels.task, make("p.work-aside", `${place} · ${name}`), make("h2", exercise.question), this.#placeToClick(), how,
-        this.parts.length > 0 && this.#ticks, this.#text, this.hints, this.offers, this.solution, calls);
+        this.parts.length > 0 && [this.#ticks, this.#failure], this.#text, this.hints, this.offers, this.solution, calls);
       bench.panels.task.scrollTop = 0;
       this.show();
     }
@@ -60,6 +63,22 @@
 
     /** @param {number} reachedBefore */
     partOpenedSince(reachedBefore) { return this.reached > reachedBefore ? this.parts[this.reached] : undefined; }
+
+    /**
+     * Above the text of a part that has just opened, says in one line how the code so far fails it.
+     * @param {any} test the first one that fails, or nothing to remove the line
+     */
+    showFailure(test) {
+      if (test?.status !== "fail" || test.number !== this.parts[this.reached]?.number) return fill(this.#failure);
+      const { bench } = this;
+      const watch = () => {
+        const title = lab.tr("Failed test: {name}", { name: test.run.title });
+        const run = lab.lesson.drawTrace(bench.panels.board, bench.engine.grader, { ...test.run, title, step: 0 });
+        bench.showBoard(run, lab.tr("Failing run"), lab.tr("Press Next to go through the run."));
+      };
+      const sentence = lab.tr("Your code: {failure}", { failure: test.summary });
+      fill(this.#failure, make("span.work-bad", "✗ ", lab.lesson.withCode(sentence)), test.run && button("work-watch.work-plain", lab.tr("Watch it"), watch));
+    }
 
     /** The solution of a project is one for all stages, so it waits for all that a browser can grade. */
     get isSolved() {
@@ -91,16 +110,22 @@
     }
 
     #showHints() {
-      const { name, hints } = this.exercise;
-      const count = this.bench.work.record.hints[name] ?? 0;
-      const offers = `${count} ${this.isSolved}`;
+      /** @type {Hint[]} */
+      const all = this.exercise.hints;
+      const part = all.some((hint) => hint.part) ? this.#shownPart?.number : undefined;
+      const hints = all.filter((hint) => !part || !hint.part || hint.part === part);
+      const key = part ?? this.exercise.name; // The terminal counts hints under the same keys.
+      const count = this.bench.work.record.hints[key] ?? 0;
+      const offers = `${key} ${count} ${this.isSolved}`;
       if (offers === this.#shownOffers) return;
       this.#shownOffers = offers;
+      if (key !== this.#keyOfShownHints) fill(this.hints);
+      this.#keyOfShownHints = key;
       for (const { title, html } of hints.slice(this.hints.children.length, count)) {
         this.hints.append(make("div.work-hint", make("strong", title), built(html)));
       }
       const reveal = () => {
-        this.bench.work.change((/** @type {any} */ record) => { record.hints[name] = count + 1; });
+        this.bench.work.change((/** @type {any} */ record) => { record.hints[key] = count + 1; });
         this.offers.scrollIntoView({ block: "nearest" });
       };
       const label = lab.tr("Show hint {number} of {count}", { number: count + 1, count: hints.length });

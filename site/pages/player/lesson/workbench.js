@@ -217,19 +217,29 @@
 
     play(target) { return this.showBoard(this.engine.board("play", { target }, this.panels.board), lab.tr("Board"), lab.tr("Press Next to go through the run.")); }
 
-    async run(all = false) {
+    // A stage with parts opens with the failure of the code so far, so it is graded at once, up to that failure.
+    goOn(exercise) {
+      this.choose(exercise);
+      this.panels.task.focus();
+      if (exercise.parts.length && !this.work.record.marks[exercise.name]) this.run(false, true);
+    }
+
+    async run(all = false, opensStage = false) {
       if (this.running) return;
       const { files } = this, graded = all ? this.lesson.exercises : [this.exercise];
       this.running = true;
       this.noteWork();
       this.showButtons();
       this.verdict.clear();
+      this.task.showFailure(null);
       lab.lesson.stopSearch(this.engine.grader);
       try {
-        const report = await this.engine.grade(files, all ? "" : this.exercise.name);
-        const reachedBefore = this.task.reached;
+        const report = await this.engine.grade(files, all ? "" : this.exercise.name, opensStage);
+        const reachedBefore = this.task.reached, [failure] = report.failures;
         this.work.change((record) => marks.remember(this.lesson, record, report, files));
-        this.verdict.show(report, files, graded, reachedBefore);
+        if (opensStage || this.task.partOpenedSince(reachedBefore)) this.task.showFailure(failure);
+        // A grading that has stopped at its first failure has no points to show.
+        if (!opensStage || !failure) this.verdict.show(report, files, graded, reachedBefore);
       } catch (error) {
         this.verdict.none(error);
       }
