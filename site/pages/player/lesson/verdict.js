@@ -61,7 +61,7 @@
       const { bench } = this, { exercises } = bench.lesson, open = bench.required.filter((each) => ["open", "failed"].includes(bench.markOf(each)));
       const next = open.find((each) => exercises.indexOf(each) > exercises.indexOf(bench.exercise)) ?? open.find((each) => !each.warmUp);
       const changed = bench.required.some((each) => bench.markOf(each) === "changed");
-      const [label, act, words] = next ? [bench.lesson.project ? lab.tr("Next stage") : lab.tr("Next exercise"), () => { bench.choose(next); bench.panels.task.focus(); }]
+      const [label, act, words] = next ? [bench.lesson.project ? lab.tr("Next stage") : lab.tr("Next exercise"), () => bench.goOn(next)]
         : changed ? [lab.tr("Grade all"), () => bench.run(true), bench.lesson.project
           ? lab.tr("Some stages passed with an earlier version of your code, so grade all once more.")
           : lab.tr("Some exercises passed with an earlier version of your code, so grade all once more.")]
