@@ -166,8 +166,7 @@ def test_a_stage_shows_its_first_open_part_and_ticks_the_earlier_ones(monkeypatc
     commands = []
     monkeypatch.setattr(learn_session, "open_screen", lambda command: commands.append(command) or [])
     assert not press(session, "b")
-    run = session.report.exercises["Leader"][1].failure.run
-    assert words_of(*commands) == ["play", run.trace, "--step", "0"]
+    assert words_of(*commands) == ["play", session.report.results[1].failure.run.trace, "--step", "0"]
     assert shown(session) == screen
 
     # A half-written part breaks the one before it. The report is about that one, but the task stays.

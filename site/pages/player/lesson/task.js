@@ -77,7 +77,7 @@
         bench.showBoard(run, lab.tr("Failing run"), lab.tr("Press Next to go through the run."));
       };
       const sentence = lab.tr("Your code: {failure}", { failure: test.summary });
-      fill(this.#failure, make("span.work-bad", "✗ ", lab.lesson.withCode(sentence)), test.run && button("work-watch-failure.work-plain", lab.tr("Watch it"), watch));
+      fill(this.#failure, make("span.work-bad", "✗ ", lab.lesson.withCode(sentence)), test.run && button("work-watch-failure.work-plain", lab.tr("Watch this run"), watch));
     }
 
     /** The solution of a project is one for all stages, so it waits for all that a browser can grade. */
