@@ -25,6 +25,7 @@ from consensus_lab.work import progress
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.loading_check import check_by_loading
 from consensus_lab.work.packs import ANSWERS, files_of, name_of_pack, pack, pack_lessons
 from consensus_lab.work.taking import take_progress
 from consensus_lab.work.unit_progress import progress_lines
@@ -137,7 +138,7 @@ def _check_by_loading(packed: Workbook) -> list[str]:
     """Return a warning of each part that does not load. In this scratch copy, such a part also loses its pass."""
     for module in packed.lesson.modules:  # The grader has these, too.
         write_whole(packed.exercise.with_name(module), packed.lesson.read(module))
-    notes, remainder = progress.check_by_loading(packed.lesson.name, packed.exercise)
+    notes, remainder = check_by_loading(packed.lesson.name, packed.exercise)
     if remainder is None or not packed.can_run(remainder):
         packed.remember(passed=[])
         return [*notes, tr("As it is, your work on {lesson} earns no points.", lesson=packed.lesson.name)]

@@ -8,6 +8,7 @@
 - `ancestry` records which copies a copy was continued from.
 - `assignments` grades the main steps of some units, across their lessons.
 - `progress` says in words how far a file is, and `unit_progress` how far a unit is.
+- `loading_check` warns of what the teacher's grader will not be able to load.
 
 Nothing here writes into an archive. It is extracted into a scratch folder, and then read like any other folder.
 """

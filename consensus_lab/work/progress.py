@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.grading.exercise_text import Remainder, set_aside_broken
-from consensus_lab.grading.loading import load_remainder
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.methods import rule_at
 
 COST_OF_HALF_WRITTEN = (
@@ -48,24 +44,6 @@ def in_words(book: Workbook) -> str:
     else:
         words = tr("{passed} of {exercises} exercises have passed", passed=count.passed, exercises=count.required)
     return tr("{points}, and {extra:g} extra", points=words, extra=count.extra) if count.extra else words
-
-
-class LoadingCheck(NamedTuple):
-    """What the teacher's grader will find when it loads a file."""
-
-    notes: list[str]  # a sentence on each part that Python cannot run
-    remainder: Remainder | None  # None if nothing can be loaded
-
-
-def check_by_loading(lesson: str, file: Path) -> LoadingCheck:
-    """Load the scratch copy of a file that is about to be handed in. The notes name its folder after the lesson."""
-    try:
-        remainder = load_remainder(file).remainder
-        notes = half_written_notes(lesson, read_text(file), remainder)
-    except BadInput as error:
-        remainder = None
-        notes = [str(error)]
-    return LoadingCheck([note.replace(str(file.parent), lesson) for note in notes], remainder)
 
 
 def half_written_notes(lesson: str, text: str, remainder: Remainder | None = None) -> list[str]:

@@ -25,8 +25,9 @@ from consensus_lab.work.ancestry import Fingerprint
 from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
 from consensus_lab.work.exports import Record, files_of_record, write_files
+from consensus_lab.work.loading_check import check_by_loading
 from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, ancestors_of_a_copy, name_of_pack, pack, pack_lessons
-from consensus_lab.work.progress import check_by_loading, cost_of_half_written, half_written_notes
+from consensus_lab.work.progress import cost_of_half_written, half_written_notes
 from consensus_lab.work.reader import read_work
 
 Json = dict[str, Any]
