@@ -251,7 +251,7 @@ def submissions(
     with downloaded(paths, students, assigned=settings.get("assigned", ())) as everyone:
         # With --resume, only the submissions without a stored result are graded.
         stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
-        ungraded = stored_results.left(everyone, needs_reports=bool(feedback)) if stored_results else everyone
+        ungraded = stored_results.left(everyone) if stored_results else everyone
         options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
         work = Work("submissions", settings | {"language": language()})
         by_file = run_sweep(work, ungraded, options, stored_results)

@@ -6,7 +6,8 @@ line is an *entry* with these fields:
 - "key" is a hash of the submission and of the grading options. An entry is reused only if both are still the same.
 - "row" has the student's result.
 - "failure" says what is wrong first, or is null.
-- "release" is the release that has graded it. Those before 0.9.0 did not write this.
+- "release" is the release that has graded it. Tests and points change between releases, and a whole class must be
+  graded alike, so only the entries of this release are reused.
 
 A damaged line is skipped, so its student is graded again.
 """
@@ -74,16 +75,13 @@ class KeptResults:
         if header.get("version") != VERSION:
             raise BadInput(f"{self.path} was written by a newer version of consensus-lab, so it was not changed")
         for entry in entries:
-            if _is_complete(entry) and not _is_outdated(entry):
+            if _is_complete(entry) and entry.get("release") == __version__:
                 self._entries[entry["row"]["student"]] = entry
         if not text.endswith("\n"):  # the last sweep was stopped in the middle of a line
             self._append("\n")
 
-    def left(self, submissions: Submissions, *, needs_reports: bool = False) -> Submissions:
-        """Forget the stored results that are out of date, and return the submissions that must still be graded.
-
-        Releases before 0.11.0 stored no report for the student, so a sweep that `needs_reports` repeats their work.
-        """
+    def left(self, submissions: Submissions) -> Submissions:
+        """Forget the stored results that are out of date, and return the submissions that must still be graded."""
         self._current_keys = {}
         for submission in submissions:
             student = submission["student"]
@@ -93,7 +91,7 @@ class KeptResults:
         self._entries = {
             student: entry
             for student, entry in self._entries.items()
-            if entry["key"] == self._current_keys.get(student) and ("report" in entry["row"] or not needs_reports)
+            if entry["key"] == self._current_keys.get(student)
         }
         ungraded = {student: file for student, file in submissions.files.items() if student not in self._entries}
         return replace(submissions, files=ungraded)
@@ -134,7 +132,7 @@ class KeptResults:
 
 
 def _is_complete(entry: Row) -> bool:
-    """Whether a line holds a whole result. The lines of version 0.3 lack the exercises, so they are graded again."""
+    """Whether a line holds a whole result."""
     if not isinstance(entry.get("key"), str) or "failure" not in entry:
         return False
     if entry["failure"] is not None and not _matches(entry["failure"], FAILURE_SCHEMA):
@@ -142,12 +140,6 @@ def _is_complete(entry: Row) -> bool:
     if not _matches(entry.get("row"), ROW_SCHEMA):
         return False
     return all(_matches(exercise, EXERCISE_SCHEMA) for exercise in entry["row"]["exercises"])
-
-
-def _is_outdated(entry: Row) -> bool:
-    """Before release 0.11.0, one statement could keep a whole file from loading, which gave it 0 points."""
-    row = entry["row"]
-    return entry.get("release") in (None, "0.9.0", "0.10.0") and row["status"] == "error" and bool(row["exercises"])
 
 
 def _matches(value: object, schema: Schema) -> bool:

@@ -106,15 +106,14 @@ def test_a_class_that_was_stopped_is_graded_on_from_there(tmp_path: Path) -> Non
     assert other.output.startswith("3 submissions: 3 error; 3 batches"), "graded in another way"
 
 
-def test_a_zero_that_an_earlier_release_has_stored_for_a_half_written_file_is_not_reused(tmp_path: Path) -> None:
+def test_a_result_that_another_release_has_stored_is_not_reused(tmp_path: Path) -> None:
     kept = tmp_path / "results"
     file = hand_in(tmp_path / "ada.py", "x = 1\n")
     sweep("submissions", file, "--resume", kept, "--workers", 1)
     header, entry = map(json.loads, kept.read_text().splitlines())
-    entry["row"]["exercises"] = [{"number": 1, "exercise": "Voter", "title": "", "status": "error", "score": 0}]
-    for is_earlier, batches in ((False, "0 batches"), (True, "1 batch")):
-        if is_earlier:
-            del entry["release"]
+    entry["row"]["status"] = "pass"
+    for release, batches in ((entry["release"], "0 batches"), ("0.10.0", "1 batch")):
+        entry["release"] = release
         kept.write_text(f"{json.dumps(header)}\n{json.dumps(entry)}\n")
         assert batches in sweep("submissions", file, "--resume", kept, "--workers", 1).output
 
