@@ -166,7 +166,7 @@ class Comparison(NamedTuple):
     required: Panel
     reason: str = ""  # the verdict, if the picture is shown without its report
     is_whole_run: bool = False  # all nodes were real, so the failure's own run shows the harm, and no search is needed
-    path: CodePath = CodePath()  # It stands below the panels.
+    path: CodePath = CodePath()  # It leads from the first panel to the second.
     sections: tuple[Section, ...] = ()  # A project has these in place of the panels and the path.
 
     @classmethod
@@ -225,7 +225,7 @@ class Comparison(NamedTuple):
             parts += [action_in_words(action) for action in panel.actions]
             sentences.append(f"{heading}: {'; '.join(parts)}.")
         if self.path.lines:
-            sentences.append(self.path.in_words())
+            sentences.insert(1, self.path.in_words())
         return " ".join(sentences)
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
-from consensus_lab.board.terminal.comparison import draw_comparison
+from consensus_lab.board.terminal.comparison import draw_cause_first, draw_comparison
 from consensus_lab.board.text import width_of
 from consensus_lab.cli.grade_report import not_passed, picture_lines
 from consensus_lab.grading.grade import grade
@@ -90,14 +90,17 @@ def test_the_lower_picture_keeps_every_mark_and_every_change(early_vote):
 
 def test_the_picture_of_a_proposer_has_the_promise_and_the_last_vote_of_each_acceptor(tmp_path):
     drawn = picture("03", "the first instead of max(told", tmp_path)
-    assert row(drawn.yours, "a1") == [("2.p1", "plain"), ("blue", "hollow")]
-    assert row(drawn.yours, "a2") == [("2.p1", "plain"), ("red", "hollow")]
-    assert [head for head, _ in drawn.yours.grid()] == ["promised", "ballot 1.p2", "ballot 1.p3"]
+    assert row(drawn.before, "a1") == [("2.p1", "plain"), ("blue", "hollow")]
+    assert row(drawn.before, "a2") == [("2.p1", "plain"), ("red", "hollow")]
+    assert [head for head, _ in drawn.before.grid()] == ["promised", "ballot 1.p2", "ballot 1.p3"]
     text = "\n".join("".join(span.text for span in line) for line in draw_comparison(drawn, 80))
     assert "a1 2.p1     [blue]" in text
     assert "a2 2.p1            [red]" in text
     assert "a2 = promised: 2.p1, ballot 1.p3: red" in drawn.in_words()
     assert "promises" not in drawn.labels
+    assert drawn.yours.rows == (), "the library has counted the promises, and the rule has changed nothing"
+    assert [text for text, _ in row(drawn.before, "told (argument)")] == ["Accept(1.p2, blue)", "Accept(1.p3, red)"]
+    assert row(drawn.before, "value") == [("green", "plain")], "the client's value is that of no vote"
 
 
 def test_a_truncated_log_is_drawn_with_its_lost_entries(tmp_path):
@@ -105,7 +108,8 @@ def test_a_truncated_log_is_drawn_with_its_lost_entries(tmp_path):
     answers = [answer for answer in wrong_rules(lesson) if answer.exercise == "Follower" and answer.is_handwritten]
     for answer in answers:
         drawn = first_failure(lesson, answer, tmp_path).picture
-        if any(look == "gone" for _, look in row(drawn.yours, "log")) and drawn.required.rows:
+        entries = [chip for each in drawn.yours.rows if each.label == "log" for chip in each.chips]
+        if any(entry.look == "gone" for entry in entries) and drawn.required.rows:
             assert row(drawn.required, "log") == row(drawn.before, "log")
             return
     pytest.fail("no wrong follower has deleted an entry")
@@ -180,7 +184,7 @@ def test_the_first_panel_says_what_decides_between_two_votes(tmp_path):
         ("04", "without self.decisions[slot] = vote.command", "the vote in slot 1 is from the same ballot"),
         ("05", "JoiningPeer: without self.recvset[ctx.sender] = heard", "from n1 in recvset, that makes 2 of 3"),
         ("17", "it commits as far as its log goes", "leader_commit is 1, but the request reaches only index 0"),
-        ("06", "without self.history.truncate(trunc.zxid)", "after 0.0, the log has"),
+        ("06", "without self.history.truncate(trunc.zxid)", "after 1.1, the log has"),
     ],
 )
 def test_the_first_panel_says_what_is_special_about_the_case(lesson, mistake, fact, tmp_path):
@@ -308,6 +312,21 @@ def test_the_terminal_keeps_the_path_within_its_width(strict_follower, width):
     lines = ["".join(span.text for span in line) for line in draw_comparison(strict_follower, width)]
     assert max(map(width_of, lines)) <= width
     assert "→ condition true" in "\n".join(lines)
+
+
+@pytest.mark.parametrize("width", [40, 78, 98])
+def test_a_step_and_the_site_show_the_inputs_then_the_lines_that_ran_and_then_the_outcome(strict_follower, width):
+    cause, rest = draw_cause_first(strict_follower, width)
+    lines = ["".join(span.text for span in line) for line in (*cause, *rest)]
+    assert max(map(width_of, lines)) <= width
+    headings = ["Before", "The lines of your code", "Your code", "What must happen"]
+    any_heading = "|".join(headings)
+    assert re.findall(any_heading, "\n".join(lines)) == headings
+    assert "Your code" in lines[len(cause)]
+
+    svg = comparison_svg(strict_follower, NARROW_PICTURE if width == 40 else WIDE_PICTURE)
+    placed = re.findall(rf'<text [^>]* y="(\d+)"[^>]*>\W*({any_heading})', svg)
+    assert [heading for _, heading in sorted(placed, key=lambda found: int(found[0]))] == headings
 
 
 def test_no_style_of_the_terminals_picture_is_spelled_out_as_a_control_character(early_vote):

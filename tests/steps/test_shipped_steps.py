@@ -4,6 +4,7 @@ import re
 
 import pytest
 
+from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
@@ -12,9 +13,11 @@ from consensus_lab.scenarios.releases import current_release
 from consensus_lab.steps import checking
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.replay import replay
+from consensus_lab.tui.steps.examiner import Verdict, result_panel
 from consensus_lab.turns.checking import problems_of as problems_of_turn
 from consensus_lab.turns.file_format import FORMAT
 from consensus_lab.turns.files import load_turn, turns_of
+from tests.steps.first_screen import ROWS_FOR_THE_CAUSE, STARTING_RULES, missing_on_screen
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
 OF_ZOOKEEPER = [name for name, (lesson, _) in STEPS.items() if "07" <= lesson.name[:2] <= "16"]
@@ -28,10 +31,22 @@ TELLTALE_WORDS = {
 """A reason or a hurry makes a move sound wrong, and a concession makes it sound right."""
 
 
+def grade_and_check_the_first_screen(book, only, **options):
+    """Grade a starting rule. The cause of its failure must be in sight in a window of 100x30."""
+    report = grade(book, only=only, **{**options, "explain": True})
+    verdict = Verdict(only, report)
+    panel = result_panel(verdict, book, 100)
+    assert panel.rows_of_cause <= ROWS_FOR_THE_CAUSE, panel.sheet.plain()
+    in_sight = panel.sheet.plain().splitlines()[: panel.rows_of_cause]
+    assert missing_on_screen(verdict.failure, " ".join(in_sight)) == []
+    return report
+
+
 @pytest.mark.long
 @pytest.mark.parametrize("name", STEPS)
 def test_the_parts_of_a_step_show_what_they_claim(name):
-    assert list(checking.problems_of(*STEPS[name], searches=name not in OF_ZOOKEEPER)) == []
+    grader = grade_and_check_the_first_screen if name in STARTING_RULES else grade
+    assert list(checking.problems_of(*STEPS[name], grader, searches=name not in OF_ZOOKEEPER)) == []
 
 
 @pytest.mark.soak(

@@ -2,7 +2,8 @@
 
 Each panel is filled from the top down, so nothing can overlap. In the wide picture the panels stand side by side, and
 equal rows are at the same height. In the narrow one they stand below each other, and so they do for a long history.
-The sections of a project's report always take the full width.
+The sections of a project's report always take the full width. So does the first panel if the path is known, which
+then stands between it and the other two.
 """
 
 from __future__ import annotations
@@ -46,19 +47,12 @@ PIECE_OF_DRAWING = re.compile(r"[─-╿]+|[^\s─-╿]+(?: [^\s─-╿]+)*")
 
 
 def comparison_svg(comparison: Comparison, width: int = WIDE_PICTURE, *, standalone: bool = False) -> str:
-    """The whole picture, with the reason and the path below its panels. A `standalone` one has its style in it."""
-    is_one_list = width < WIDE_PICTURE or comparison.is_history
-    draw_panels = _stacked if is_one_list else _side_by_side
-    parts, bottom = _sections(comparison.sections, width) if comparison.sections else draw_panels(comparison, width)
+    """The whole picture, with the reason below its panels. A `standalone` one has its style in it."""
+    parts, bottom = _sections(comparison.sections, width) if comparison.sections else _panels(comparison, width)
     if comparison.reason:
         words = block(comparison.reason, FONT, True, width - 2 * PADDING)
         parts.append(write(words, width / 2, bottom + PADDING + words.height / 2, "ink"))
         bottom += words.height + 2 * PADDING
-    if comparison.path.lines:
-        strip = _Painter(1, bottom + GAP, width - 2, "ink", subject="")
-        strip.code_path(comparison.path)
-        parts += strip.finished()
-        bottom = strip.y + PADDING
     height = round(bottom) + 1
     label = escape(clean(f"{comparison.in_words()} {comparison.reason}"))
     opening = (
@@ -68,12 +62,36 @@ def comparison_svg(comparison: Comparison, width: int = WIDE_PICTURE, *, standal
     return "\n".join([opening, style_element() if standalone else "", *parts, "</svg>"])
 
 
-def _side_by_side(comparison: Comparison, width: int) -> tuple[list[str], float]:
-    panel_width = (width - 2 - 2 * GAP) / 3
+def _panels(comparison: Comparison, width: int) -> tuple[list[str], float]:
+    before, yours, required = comparison.titled_panels()
+    if width < WIDE_PICTURE or comparison.is_history:
+        tiers = [[before], [yours], [required]]
+    elif comparison.path.lines:
+        tiers = [[before], [yours, required]]
+    else:
+        tiers = [[before, yours, required]]
+    parts: list[str] = []
+    top = 1.0
+    for tier in tiers:
+        drawn, bottom = _side_by_side(comparison, tier, top, width)
+        parts += drawn
+        top = bottom + GAP
+        if comparison.path.lines and tier is tiers[0]:
+            strip = _Painter(1, top, width - 2, "ink", subject="")
+            strip.code_path(comparison.path)
+            parts += strip.finished()
+            top = strip.y + PADDING + GAP
+    return parts, top - GAP
+
+
+def _side_by_side(
+    comparison: Comparison, panels: Sequence[tuple[str, str, Panel]], top: float, width: int
+) -> tuple[list[str], float]:
+    panel_width = (width - 2 - (len(panels) - 1) * GAP) / len(panels)
     painters = []
     stages = []
-    for index, (heading, tone, panel) in enumerate(comparison.titled_panels()):
-        painter = _Painter(1 + index * (panel_width + GAP), 1, panel_width, tone, comparison.subject)
+    for index, (heading, tone, panel) in enumerate(panels):
+        painter = _Painter(1 + index * (panel_width + GAP), top, panel_width, tone, comparison.subject)
         painters.append(painter)
         stages.append(painter.stages(heading, panel, comparison.labels))
     bottom = 0.0
@@ -84,18 +102,6 @@ def _side_by_side(comparison: Comparison, width: int) -> tuple[list[str], float]
         for painter in painters:
             painter.y = bottom
     return [part for painter in painters for part in painter.finished()], bottom + PADDING
-
-
-def _stacked(comparison: Comparison, width: int) -> tuple[list[str], float]:
-    parts: list[str] = []
-    top = 1.0
-    for heading, tone, panel in comparison.titled_panels():
-        painter = _Painter(1, top, width - 2, tone, comparison.subject)
-        for draw in painter.stages(heading, panel, comparison.labels):
-            draw()
-        parts += painter.finished()
-        top = painter.y + PADDING + GAP
-    return parts, top - GAP
 
 
 def _sections(sections: Sequence[Section], width: int) -> tuple[list[str], float]:

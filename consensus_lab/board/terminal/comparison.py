@@ -2,6 +2,8 @@
 
 They stand side by side, so that equal rows can be compared. In a narrow terminal they stand below each other, and so
 they do for a long history. The sections of a project's report always take the full width.
+
+A step has only half a screen for the picture, so `draw_cause_first` begins with the inputs and the lines that ran.
 """
 
 from __future__ import annotations
@@ -28,11 +30,14 @@ from consensus_lab.presentation.picture import Chip
 
 NARROWEST_PANEL = 19
 WIDEST_PANEL = 46
+ROOM_FOR_A_MESSAGE = 70
+"""From this width on, a message follows its arrow in the same line."""
 SHARES = ((1 / 3, 1 / 3), (0.42, 0.32), (0.37, 0.37), (0.27, 0.47))
 """The shares of the width that the first two panels may get."""
 JOINT = re.compile(r"[^(=/.,_]*[(=/.,_]+\s*|[^(=/.,_]+")
 SHORT_BOX = re.compile(r"\[[\w.]{1,4}\]")
 SEPARATOR = " │ "
+DOT = " · "
 MARK = "▶"
 """Stands before each difference, so that it can be found without color."""
 
@@ -46,16 +51,54 @@ def draw_comparison(comparison: Comparison, width: int, *, with_speech: bool = T
     return [*_panels(comparison, width, with_speech), *draw_path(comparison.path, width)]
 
 
+def draw_cause_first(comparison: Comparison, width: int) -> tuple[list[Line], list[Line]]:
+    """The lines that show the cause of a failure, and those that follow them.
+
+    The cause is the first panel at full width, and the path. A whole run has no path, so its events take that place.
+    """
+    width = _within_bounds(width)
+    if comparison.sections or not (comparison.path.lines or comparison.is_whole_run):
+        return draw_comparison(comparison, width), []
+    (heading, tone, before), yours, required = comparison.titled_panels()
+    inputs = _Column(width, tone, comparison.subject, with_speech=True).packed(heading, before)
+    if comparison.is_whole_run:
+        events = _abreast(comparison, [yours], width)
+        return [*inputs, *events], [*_abreast(comparison, [required], width), *draw_path(comparison.path, width)]
+    cause = [*inputs, *draw_path(comparison.path, width)]
+    if width < 3 * NARROWEST_PANEL:
+        return cause, [*_abreast(comparison, [yours], width), *_abreast(comparison, [required], width)]
+    return cause, _abreast(comparison, [yours, required], width)
+
+
+def _within_bounds(width: int) -> int:
+    return min(max(width, NARROWEST_PANEL), 3 * WIDEST_PANEL + 2 * len(SEPARATOR))
+
+
+def _abreast(comparison: Comparison, panels: Sequence[tuple[str, str, Panel]], width: int) -> list[Line]:
+    """Some of the panels side by side, all equally wide."""
+    panel_width = (width - len(SEPARATOR) * (len(panels) - 1)) // len(panels)
+    labels = list(dict.fromkeys(row.label for _, _, panel in panels for row in panel.rows))
+    columns = []
+    for heading, tone, panel in panels:
+        column = _Column(panel_width, tone, comparison.subject, with_speech=True)
+        columns.append(column.blocks(heading, panel, labels))
+    return _side_by_side(columns, [panel_width] * len(panels))
+
+
 def draw_path(path: CodePath, width: int) -> list[Line]:
     """The lines of the student's code that ran. It has neither red nor green, because it blames no line."""
     if not path.lines:
         return []
-    return [line for block in draw_section(Section(path.heading, lines=path.lines), width) for line in block]
+    width = _within_bounds(width)
+    first_caption, _ = path.by_function()[0]  # It shares the row of the heading.
+    blocks = draw_section(Section(path.heading + DOT + first_caption), width)
+    blocks += _path_blocks(path, width, names_first_function=False)
+    return [line for block in blocks for line in block]
 
 
 def draw_section(section: Section, width: int) -> list[list[Line]]:
     """A section as blocks of lines. A page may end after any block, so the heading is a part of the first."""
-    width = min(max(width, NARROWEST_PANEL), 3 * WIDEST_PANEL + 2 * len(SEPARATOR))
+    width = _within_bounds(width)
     headings = [f" {text}" for text in _wrapped_code(section.heading, width - 1)]
     bar = [[Span(text + " " * (width - width_of(text)), "ink", bold=True, filled=True)] for text in headings]
     label_width = max((width_of(item.label) for item in section.items), default=0)
@@ -93,14 +136,14 @@ def _table(section: Section, width: int) -> list[Line]:
     return lines
 
 
-def _path_blocks(path: CodePath, width: int) -> list[list[Line]]:
+def _path_blocks(path: CodePath, width: int, *, names_first_function: bool = True) -> list[list[Line]]:
     """A block for each line of code. The first line in a function has that function's name above it."""
     margin = max((len(str(line.number)) for line in path.lines), default=0) + 3
     blocks = []
     for caption, stretch in path.by_function():
         above = [[Span(f" {text}", "grey")] for text in _wrapped_code(caption, width - 1)]
         first, *others = (_path_line(line, margin, width - margin) for line in stretch)
-        blocks += [[*above, *first], *others]
+        blocks += [[*above, *first] if blocks or names_first_function else first, *others]
     return blocks
 
 
@@ -134,7 +177,8 @@ def _panels(comparison: Comparison, width: int, with_speech: bool) -> list[Line]
         right = max(NARROWEST_PANEL, round(room * (1 - left_share - middle_share)))
         left = round((room - right) * left_share / (left_share + middle_share))
         left = min(max(left, NARROWEST_PANEL), room - right - NARROWEST_PANEL)
-        pictures.append(_side_by_side(comparison, [left, room - left - right, right], with_speech))
+        widths = [left, room - left - right, right]
+        pictures.append(_side_by_side(_columns(comparison, widths, with_speech), widths))
         if sum(_grid_widths(comparison.before)) <= left and sum(_grid_widths(comparison.yours)) <= room - left - right:
             with_grids.append(pictures[-1])
     return min(with_grids or pictures, key=len)
@@ -149,12 +193,30 @@ def _columns(comparison: Comparison, widths: Sequence[int], with_speech: bool) -
     return columns
 
 
-def _side_by_side(comparison: Comparison, widths: Sequence[int], with_speech: bool) -> list[Line]:
+def _side_by_side(columns: Sequence[list[list[Line]]], widths: Sequence[int]) -> list[Line]:
     separator = Span(SEPARATOR, "grey")
     lines: list[Line] = []
-    for blocks in zip(*_columns(comparison, widths, with_speech), strict=True):  # the same part of each panel
-        for left, middle, right in zip_longest(*blocks, fillvalue=[Span("")]):
-            lines.append([*_padded(left, widths[0]), separator, *_padded(middle, widths[1]), separator, *right])
+    for blocks in zip(*columns, strict=True):  # the same part of each panel
+        for *cells, last_cell in zip_longest(*blocks, fillvalue=[Span("")]):
+            line: Line = []
+            for cell, width in zip(cells, widths, strict=False):
+                line += [*_padded(cell, width), separator]
+            lines.append([*line, *last_cell])
+    return lines
+
+
+def _packed(blocks: Iterable[list[Line]], width: int) -> list[Line]:
+    """Put as many blocks into a line as fit. A marked block begins a line, and a higher one keeps its own lines."""
+    lines: list[Line] = []
+    can_continue = False
+    for block in blocks:
+        margin, *words = block[0]
+        joined = [*lines[-1], Span(DOT, "grey"), *words] if can_continue else []
+        if joined and len(block) == 1 and margin.text != MARK and _width_of_line(joined) <= width:
+            lines[-1] = joined
+        else:
+            lines += block
+        can_continue = len(block) == 1
     return lines
 
 
@@ -202,6 +264,12 @@ class _Column:
         if labels and action_lines:
             action_lines.insert(0, [Span("╌" * self._width, "grey")])
         return [*blocks, action_lines]
+
+    def packed(self, heading: str, panel: Panel) -> list[Line]:
+        """The panel in as few lines as possible: what has happened, and then the state that the rule finds."""
+        actions = [self._action(action) for action in panel.actions]
+        rows = [self._row(row) for row in panel.without_grid().rows]
+        return [self._heading(heading), *_packed(actions, self._width), *_packed(rows, self._width)]
 
     def _heading(self, heading: str) -> Line:
         text = f" {heading}"
@@ -261,7 +329,7 @@ class _Column:
         return Span(f"[{chip.text}]", tone, bold=True, filled=chip.look == "solid")
 
     def _action(self, action: Action) -> list[Line]:
-        """A message has an arrow between its sender and its receivers, and below that its text."""
+        """A message has an arrow between its sender and its receivers. In a narrow panel, its text is below that."""
         tone = "grey" if action.kind == "note" else "ink"
         if action.is_marked:
             tone = self._tone
@@ -273,6 +341,8 @@ class _Column:
             paragraphs = [action.text]
         if action.speech and self._with_speech:
             paragraphs.append(f"“{action.speech}”")
+        if self._width >= ROOM_FOR_A_MESSAGE:
+            paragraphs = ["  ".join(paragraphs)]
 
         texts = [text for paragraph in paragraphs for text in _wrapped_code(paragraph, self._width - 2)]
         lines: list[Line] = []

@@ -10,14 +10,13 @@ from traceback import walk_tb
 from consensus_lab.grading.pictures.demands import action_due, actions_done
 from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.recording import Moment, Recording
-from consensus_lab.grading.pictures.rows import abridged, compared_rows, in_grid, point_of_failure
+from consensus_lab.grading.pictures.rows import abridged, compared_rows, in_grid, point_of_failure, without_unchanged
 from consensus_lab.grading.pictures.values import (
     SCALARS,
     Reader,
     State,
     cut,
     has_grid,
-    hidden_fields,
     is_collection,
     names_in_code,
     own_rows,
@@ -158,7 +157,9 @@ class _CasePicture:
         blamed = [demand.detail for demand in about_fields if demand.mode == "blames"]
         changed = [name for name, chips in moment.after.items() if chips != moment.before.get(name)]
         used = [name for name in moment.after if name.partition(".")[0] in self._reader.used]
-        usual = [name for name in (*usual_fields(moment.judged), *own_rows(moment.judged)) if name in moment.after]
+        # A rule reads a log through its helpers, so a usual field that is a collection matters without being named.
+        logs = [name for name in usual_fields(moment.judged) if is_collection(getattr(moment.judged, name, None))]
+        usual = [name for name in (*logs, *own_rows(moment.judged)) if name in moment.after]
         familiar = {*self._familiar, *own_rows(moment.judged)}
         relevant = [name for name in (*usual, *changed, *used) if {name, name.partition(".")[0]} & familiar]
         by_importance = list(dict.fromkeys([*required, *blamed, *relevant]))[:MOST_ROWS]
@@ -171,9 +172,9 @@ class _CasePicture:
         marked = [name for name in required if required[name] != after.get(name)] + blamed
         if moment.node:
             marked += self._add_disk_and_timers(moment.node, before, after)
-        # Rows that stand for hidden fields form a table, which a reader compares from top to bottom.
-        table = own_rows(moment.judged) if hidden_fields(moment.judged) else {}
-        return compared_rows(before | after | required, before, after, required, marked, in_full=table)
+        labels = before | after | required
+        rows_before, rows_after, rows_required = compared_rows(labels, before, after, required, marked)
+        return rows_before, without_unchanged(rows_after, before, after, required), rows_required
 
     def _arguments(self) -> list[Row]:
         """The rows with the arguments of a call. Those that would be hard to read are left to the words of the case."""

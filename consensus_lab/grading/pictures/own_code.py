@@ -40,6 +40,8 @@ class Statement:
                 return [read]
             case ast.Return(value=ast.expr() as read) | ast.Assign(value=read):
                 return [read]
+            case ast.AugAssign(target=target, value=read):
+                return [target, read]
         return []
 
 

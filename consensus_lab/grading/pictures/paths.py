@@ -196,6 +196,17 @@ class PathTracer:
                 caller.visit.texts[part] = text
 
 
+@contextmanager
+def untraced() -> Iterator[None]:
+    """Hide the calls in this block from a tracer."""
+    trace = sys.gettrace()
+    sys.settrace(None)
+    try:
+        yield
+    finally:
+        sys.settrace(trace)
+
+
 def _returns(frame: FrameType) -> bool:
     """Whether a frame ends with a result. Python reports the return of None if it ends with an error, too."""
     return dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
@@ -264,6 +275,8 @@ class _Call:
             self._begin_round(visit)
         elif not isinstance(node, ast.For):
             visit.outcome = tr("condition true") if enters else tr("condition false")
+            if isinstance(node, ast.If | ast.While) and visit.texts.get(node.test) == str(enters):
+                del visit.texts[node.test]  # That would only repeat the outcome.
         elif self._previous_round(visit):
             self._tracer.visits.remove(visit)  # The loop has only run out of items.
         else:

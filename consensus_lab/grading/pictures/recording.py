@@ -13,8 +13,8 @@ from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any
 
-from consensus_lab.grading.pictures.paths import PathTracer
-from consensus_lab.grading.pictures.values import Reader, State, facts_of_case, shown_part
+from consensus_lab.grading.pictures.paths import PathTracer, untraced
+from consensus_lab.grading.pictures.values import Reader, State, facts_of_case, is_collection, shown_part
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Address, Context
@@ -39,7 +39,7 @@ class Moment:
 
     # These are read only at the moment that the picture shows.
     arguments: State = field(default_factory=dict)
-    before: State = field(default_factory=dict)
+    before: State = field(default_factory=dict)  # as the student's rule finds it, if that rule runs
     after: State = field(default_factory=dict)
     journal_before: Sequence[object] = ()
     timers_before: Sequence[object] = ()
@@ -71,6 +71,7 @@ class Recording:
         self._tracer = tracer
         self._demanded = [demand.detail for demand in failed.demands if demand.kind == "has"]
         self._running: Moment | None = None
+        self._has_entered_rule = False  # in the moment that is in focus
 
         self.trial = failed.repeated()
         self.trial.on_step = self._step
@@ -127,6 +128,8 @@ class Recording:
                 if moment is None:  # The call is no part of a node's step, or of another call.
                     moment = self._call(rule, judged, arguments, keywords)
                     stack.enter_context(self._during(moment))
+                elif moment.node and len(self.moments) - 1 == self._focus and not self._has_entered_rule:
+                    self._enter_rule(moment, _named(rule, arguments, keywords))
                 moment.result = rule(judged, *arguments, **keywords)
                 moment.rule = rule.__name__
                 moment.has_returned = True
@@ -141,13 +144,21 @@ class Recording:
         moment = Moment(judged, self.trial.length, rule=rule.__name__)
         if len(self.moments) != self._focus:
             return moment
-        _self, *parameters = inspect.signature(rule).parameters
-        for name, value in (dict(zip(parameters, arguments, strict=False)) | keywords).items():
+        for name, value in _named(rule, arguments, keywords).items():
             if isinstance(value, Context):
                 moment.ctx = value
             else:
                 moment.arguments |= self._reader.rows(name, shown_part(judged, name, value))
         return moment
+
+    def _enter_rule(self, moment: Moment, arguments: dict[str, object]) -> None:
+        """Read the state again, because what the library has done earlier in this step is not the student's doing."""
+        self._has_entered_rule = True
+        with untraced():  # Reading a property may run the student's code, which is no part of the path.
+            moment.before = self._reader.state(moment.judged, self._demanded)
+            for name, value in arguments.items():
+                if is_collection(value):  # Any other argument is the message or a part of it, which is shown anyway.
+                    moment.arguments |= self._reader.rows(name, shown_part(moment.judged, name, value))
 
     @contextmanager
     def _during(self, moment: Moment) -> Iterator[None]:
@@ -167,6 +178,12 @@ class Recording:
             if is_in_focus:
                 moment.after = self._reader.state(moment.judged, self._demanded)
             self._running = None
+
+
+def _named(rule: Callable[..., object], arguments: Sequence[object], keywords: dict[str, object]) -> dict[str, object]:
+    """The arguments of a call by the names of their parameters."""
+    _self, *parameters = inspect.signature(rule).parameters
+    return dict(zip(parameters, arguments, strict=False)) | keywords
 
 
 @contextmanager

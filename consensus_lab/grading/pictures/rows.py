@@ -31,11 +31,10 @@ def compared_rows(
     after: State,
     required: State,
     marked: Collection[str],
-    in_full: Collection[str] = (),
 ) -> tuple[list[Row], list[Row], list[Row]]:
     """Return the rows with these labels for each of the three panels. A panel lacks the rows that its state lacks.
 
-    A long row that has not changed is not repeated, unless it is `marked` or wanted `in_full`.
+    A long row that has not changed is not repeated, unless it is `marked`.
     """
     rows_before: list[Row] = []
     rows_after: list[Row] = []
@@ -47,7 +46,7 @@ def compared_rows(
         start = _start_of_window(new, due or old)
         if old:
             rows_before.append(Row(label, _window(old, start)))
-        if _is_long_and_unchanged(old, new) and label not in marked and label not in in_full:
+        if _is_long_and_unchanged(old, new) and label not in marked:
             rows_after.append(Row(label, unless_unchanged(old, new)))
         elif new:
             chips = _with_vanished(_window(old, start), _window(new, start), still_there=new)
@@ -56,6 +55,15 @@ def compared_rows(
         if due:
             rows_required.append(Row(label, _faded_if_in(new, _window(due, start)), is_marked=True))
     return rows_before, rows_after, rows_required
+
+
+def without_unchanged(rows: Iterable[Row], before: State, after: State, required: State) -> list[Row]:
+    """Those rows of the middle panel that have changed, that are marked, or that stand beside a demand."""
+    kept = []
+    for row in rows:
+        if row.is_marked or row.label in required or before.get(row.label) != after.get(row.label):
+            kept.append(row)
+    return kept
 
 
 def in_grid(rows: Iterable[Row], labels: Collection[str]) -> list[Row]:

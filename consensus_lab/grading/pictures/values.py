@@ -42,7 +42,7 @@ State = dict[str, Chips]
 
 @singledispatch
 def usual_fields(judged: object) -> tuple[str, ...]:
-    """The fields that a picture of this object shows if the student has met them, whichever its rule uses."""
+    """The main fields of this object, in their order. A picture shows a collection among them even if it is unused."""
     return tuple(getattr(judged, "key_fields", ()))
 
 

@@ -6,9 +6,10 @@ import os
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass
 from pathlib import Path
+from typing import NamedTuple
 
 from consensus_lab.board.terminal import Span
-from consensus_lab.board.terminal.comparison import draw_comparison
+from consensus_lab.board.terminal.comparison import draw_cause_first
 from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report, Result
@@ -100,14 +101,23 @@ class Examiner:
         self._resources.close()
 
 
-def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
+class ResultPanel(NamedTuple):
+    """A report as the screen shows it."""
+
+    sheet: Sheet
+    rows_of_cause: int = 0  # These first rows of a failure have its sentence, its inputs and the lines that ran.
+
+
+def result_panel(verdict: Verdict, book: Workbook, width: int) -> ResultPanel:
     """The first failure with its picture, or else the notes, what the rule has printed, and the passed tests."""
     sheet = Sheet()
     # A step's editor does not show the imports, and a misspelled one may be the cause of the failure.
     for warning in verdict.warnings:
         sheet.say(without_folder(warning, book), width, "amber")
     if verdict.failure is not None:
-        return sheet.add(_failure_sheet(verdict.failure, book, width))
+        cause, rest = _failure_sheets(verdict.failure, book, width)
+        rows_of_cause = len(sheet.add(cause).lines)
+        return ResultPanel(sheet.add(rest), rows_of_cause)
     sheet.say(verdict.trouble, width, "amber")
     for sentence in verdict.shortcomings:
         sheet.say(sentence, width, "amber")
@@ -125,24 +135,27 @@ def report_sheet(verdict: Verdict, book: Workbook, width: int) -> Sheet:
             sheet.say(f"? {result.name}", width, "amber").say(result.message, width)
     for note in verdict.report.left_out if verdict.report else ():
         sheet.say(note, width, "amber")
-    return sheet
+    return ResultPanel(sheet)
 
 
-def _failure_sheet(failure: Result, book: Workbook, width: int) -> Sheet:
-    """The picture takes the place of the simulator's steps, and the library's answer is left to its own panel."""
+def _failure_sheets(failure: Result, book: Workbook, width: int) -> tuple[Sheet, Sheet]:
+    """The cause of a failure, and the rest of its report. The library's answer is left to its own panel."""
     parts = failure.shown.beside_board()
-    if failure.picture is not None:
+    picture = failure.picture
+    if picture is not None:
         parts = parts._replace(case="")  # The picture says the same.
-    if failure.picture is not None and failure.picture.is_whole_run and parts.account:
+    if picture is not None and parts.account and (picture.is_whole_run or picture.path.lines):
         parts = parts._replace(setting="", account=())  # The picture tells the same run, and marks the mistake.
-    sheet = Sheet().say(without_folder(parts.headline, book), width, bold=True)
-    if failure.status != "error":  # A file that cannot be loaded fails before any test.
-        sheet.say(tr("Test: {name}", name=failure.name), width, "grey")
+    cause = Sheet().say(without_folder(parts.headline, book), width, bold=True)
     details = "\n".join(line.removeprefix("  ") for line in parts.details)
-    sheet.add(verbatim(without_folder(details, book), width, "ink"))
-    if failure.picture is not None:
-        sheet.lines += [[Span(" "), *line] for line in draw_comparison(failure.picture, width - 2)]
-    return sheet
+    cause.add(verbatim(without_folder(details, book), width, "ink"))
+    rest = Sheet()
+    if picture is not None:
+        for sheet, lines in zip((cause, rest), draw_cause_first(picture, width - 2), strict=True):
+            sheet.lines += [[Span(" "), *line] for line in lines]
+    if failure.status != "error":  # A file that cannot be loaded fails before any test.
+        rest.say(tr("Test: {name}", name=failure.name), width, "grey")
+    return cause, rest
 
 
 def without_folder(text: str, book: Workbook) -> str:

@@ -37,7 +37,7 @@ from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.tui.steps.editor import CodeEditor
-from consensus_lab.tui.steps.examiner import Examiner, Verdict, report_sheet, without_folder
+from consensus_lab.tui.steps.examiner import Examiner, ResultPanel, Verdict, result_panel, without_folder
 from consensus_lab.tui.steps.keys import bindings_of, writing_keys
 from consensus_lab.tui.steps.layout import side_by_side
 from consensus_lab.tui.steps.pages import calls_in_task, step_heading
@@ -62,6 +62,8 @@ WIDE = 140
 """From this width on, the board stands beside the editor. In a narrower window it is one of the panels above it."""
 NARROWEST_COLUMN = 80
 """The columns that the editor keeps beside the board."""
+LOWEST_EDITOR = 6
+"""The rows that the editor keeps when it makes way for the cause of a failure."""
 WATCH_SECONDS = 0.5
 """The time between two checks whether another program has changed the file."""
 SECONDS_PER_ROUND = 1.5
@@ -184,7 +186,7 @@ class WritingScreen(ExerciseScreen):
         self._run_version = -1  # `Draft.changes` when the rule was last run
         self._is_run_pending = False  # whether the learner has asked for another run while the tests were working
         self._is_error_in_editor = True
-        self._reports: dict[int, Sheet] = {}  # the report on the verdict, by width
+        self._reports: dict[int, ResultPanel] = {}  # the report on the verdict, by width
         self._panel_rows = 1
         self._editor_region = Region()
         self._replayer: Replayer | None = None
@@ -560,7 +562,11 @@ class WritingScreen(ExerciseScreen):
         editor_rows = self._editor_rows(area.height)
         if editor_rows:
             status.add(self._file_row(width))
-        self._panel_rows = max(area.height - len(tabs.lines) - len(status.lines) - editor_rows, 1)
+        shared_rows = area.height - len(tabs.lines) - len(status.lines)
+        if self.panel == "result" and self.verdict is not None:
+            spare_rows = shared_rows - self._report(width).rows_of_cause - 1  # One row says that more lines follow.
+            editor_rows = min(editor_rows, max(spare_rows, LOWEST_EDITOR))
+        self._panel_rows = max(shared_rows - editor_rows, 1)
         panel = self._panel(width, self._panel_rows)
         hidden_lines = panel.written() - self._panel_rows
         last_top = hidden_lines + 1 if hidden_lines > 0 else 0  # The sign takes the place of one more line.
@@ -628,11 +634,15 @@ class WritingScreen(ExerciseScreen):
         if self.panel == "result" and self.flaw is not None:
             return flaw_sheet(self.flaw, self._is_error_in_editor, self._flaw_advice, width)
         if self.panel == "result" and self.verdict is not None:
-            # Its picture is slow to lay out, and it stays in sight while the learner types.
-            if width not in self._reports:
-                self._reports[width] = report_sheet(self.verdict, self._judged, width)
-            return self._reports[width]
+            return self._report(width).sheet
         return prose(self._calls if self.panel == "calls" else self.handout.task, width)
+
+    def _report(self, width: int) -> ResultPanel:
+        """Its picture is slow to lay out, and it stays in sight while the learner types."""
+        assert self.verdict is not None
+        if width not in self._reports:
+            self._reports[width] = result_panel(self.verdict, self._judged, width)
+        return self._reports[width]
 
     def _board(self, width: int, rows: int) -> Sheet:
         assert self.projector is not None

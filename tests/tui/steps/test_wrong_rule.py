@@ -6,6 +6,8 @@ import pytest
 from textual import events
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.language.catalogue import speaking
+from tests.steps.first_screen import STARTING_RULES, missing_on_screen
 from tests.tui.screens import on_screen
 from tests.tui.steps.test_writing import HEADER, PASSES, RIGHT, STEP, in_editor
 
@@ -63,6 +65,20 @@ async def test_the_sentence_and_the_picture_come_from_one_run_at_every_width():
         assert "This has held" in learner.screen.projector.film.slides[-1].narration
         await learner.run(HEADER + "    if")
         assert learner.screen.projector is None, "the harmless run does not stay beside a syntax error"
+
+
+@pytest.mark.soak(in_ci=["paxos/count-the-votes-en"], covering="the longest cause, for which the editor makes way")
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("name", STARTING_RULES)
+@on_screen
+async def test_the_cause_of_a_failure_is_in_sight(name: str, language: str):
+    """tests/steps/test_shipped_steps.py checks every starting rule in CI, but without a screen."""
+    lesson, step = STARTING_RULES[name]
+    with speaking(language):
+        async with in_editor((100, 30), lesson, step.name) as learner:
+            await learner.press("ctrl+r")
+            shown = await learner.wait()
+            assert missing_on_screen(learner.screen.verdict.failure, shown) == []
 
 
 @on_screen

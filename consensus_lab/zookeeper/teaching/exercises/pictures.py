@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.findings import Finding
-from consensus_lab.grading.pictures.rows import State, point_of_failure
+from consensus_lab.grading.pictures.rows import State, point_of_failure, without_unchanged
 from consensus_lab.grading.pictures.runs import Stretch, compared_stretch
 from consensus_lab.grading.promises.due import Demand, Words, matches
 from consensus_lab.grading.promises.trial import Broken
@@ -61,9 +61,11 @@ def picture_of_game(game: Game, finding: Finding, promise: str) -> Comparison:
 
     required = _required(game, promise)
     tree_before, tree_after = _trees(game, (before, after), required.state)
-    return compared_stretch(
+    picture = compared_stretch(
         Stretch(tree_before, background), Stretch(tree_after, happenings), required, finding.headline
     )
+    changed = without_unchanged(picture.yours.rows, tree_before, tree_after, required.state)
+    return picture._replace(yours=picture.yours._replace(rows=tuple(changed)))
 
 
 # -- the requests ------------------------------------------------------------------------------------------------------

@@ -35,6 +35,8 @@ NUMBERS = (1, 2, 3, 9, 10, 11, 257)
 """Numbers of ballots. As texts, 9 and 10 would be in the wrong order."""
 VALUES = ("red", "blue", "", 0, "green", *pools.LIKE_NOTHING)
 """Values to propose. A careless rule takes some of them for no value at all."""
+OWN_VALUES = ("green", *(value for value in VALUES if value != "green"))
+"""The same for the client, whose value differs from every vote in the simplest case."""
 
 
 def ballots(
@@ -302,7 +304,7 @@ def proposes_the_highest_vote(trial: Trial) -> None:
     voted. `pick` draws one of its options at random.
     """
     acceptor_count = pick(trial, (3, 1, 2, 4, 5, 7, 9, 10, 11))
-    own_value = pick(trial, VALUES)
+    own_value = pick(trial, OWN_VALUES)
     node = _start_proposer(trial, acceptor_count, own_value)
     values: dict[m.Ballot, object] = {}  # A ballot proposes only one value.
     last_promises: dict[Address, m.Promise] = {}

@@ -147,9 +147,10 @@ def chooses_the_next_epoch(trial: Trial) -> None:
     size = pick(trial, (3, 1, 2, 4, 5, 7, 9))
     reported_epochs = [pick(trial, EPOCHS)]
     for _ in range(size // 2):  # with the leader, these followers are a majority
-        reported_epochs.append(
-            pick(trial, (*EPOCHS, reported_epochs[-1], max(reported_epochs) + 1))
-        )
+        highest = max(reported_epochs)
+        # In the simplest case, a report differs from the epoch proposed so far.
+        options = (highest + 4, *EPOCHS, reported_epochs[-1], highest + 1)
+        reported_epochs.append(pick(trial, options))
     chooses_the_epoch_after(trial, reported_epochs, size)
 
 
@@ -583,12 +584,14 @@ def _follow(node: SingleNode, epoch: int) -> None:
         node.hears(LEADER, m.LEADERINFO(Zxid(epoch, 0)))
 
 
-def _follower(trial: Trial, **parameters: Any) -> tuple[SingleNode, int]:
+def _follower(
+    trial: Trial, logs: Sequence[str] = LOGS, **parameters: Any
+) -> tuple[SingleNode, int]:
     """Return a follower that is about to be synchronized, and its leader's epoch.
 
     The follower is the student's server. `parameters` are passed on to `cast`.
     """
-    node = _student_server(trial, 3, pick(trial, LOGS), **parameters)
+    node = _student_server(trial, 3, pick(trial, logs), **parameters)
     epoch: int = node.process.current_epoch + pick(trial, (1, 2, 9))
     log = _log_in_words(node)
     trial.given("with {log}, in the new epoch {epoch}", log=log, epoch=epoch)
@@ -704,7 +707,8 @@ def cuts_its_log(trial: Trial) -> None:
     A snapshot cannot be truncated. If it goes beyond the zxid of TRUNC, the follower
     must leave it alone and ask for another.
     """
-    node, epoch = _follower(trial)
+    # In the simplest case, a part of the log stays, so that cutting is not clearing.
+    node, epoch = _follower(trial, logs=(*LOGS[2:], *LOGS[:2]))
     has_snapshot = pick(trial, (False, True, True))
     if has_snapshot:
         _give_snapshot(trial, node, epoch)
@@ -816,7 +820,7 @@ def _pick_truncation_point(trial: Trial, snapshot: Zxid, log: Sequence[Zxid]) ->
     start = log[:2]
     middle = log[2:-2:3]  # every third zxid
     end = log[-2:]
-    return pick(trial, (snapshot, *start, *end, *before_snapshot, *middle))
+    return pick(trial, (*start, snapshot, *end, *before_snapshot, *middle))
 
 
 def _deliver_trunc(trial: Trial, node: SingleNode, zxid: Zxid, snapshot: Zxid) -> Turn:
