@@ -30,7 +30,10 @@ from consensus_lab.zookeeper.teaching.exercises import (
 )
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands
-from consensus_lab.zookeeper.teaching.exercises.recipes.numbers import CountsOnce
+from consensus_lab.zookeeper.teaching.exercises.recipes.numbers import (
+    CountsOnce,
+    LosesNoUpdate,
+)
 from consensus_lab.zookeeper.teaching.exercises.recipes.old_reads import (
     counts_once_at_a_lagging_server,
 )
@@ -177,7 +180,7 @@ def writes_only_the_expected_version(trial, current, other):
     processor = server_part(trial.kind)
     # An equal number, but a new object, so that `is` cannot take the place of `==`.
     equal = int(str(current))
-    for expected in (equal, -1, current + 1, current - 1, 0, -2, other):
+    for expected in (equal, -1, current - 1, current + 1, 0, -2, other):
         trial.given(
             "for a node of version {current} and a write that expects {sent}",
             current=current,
@@ -230,7 +233,8 @@ class TestVersionProcessor:
     @points(2, rubric="safety")
     def test_a_write_succeeds_only_with_the_present_version_or_with_any(self, exercise):
         """A write succeeds only with the current version or with "any version" """
-        current = pools.numbers(0, pools.INT_MAX - 1)
+        # In the simplest case, the old, the current and the next version all differ.
+        current = pools.one_of([5]) | pools.numbers(0, pools.INT_MAX - 1)
         keeps(
             exercise.VersionProcessor,
             writes_only_the_expected_version,
@@ -470,4 +474,4 @@ class TestCompareAndSet:
 
     @points(2, rubric="safety")
     def test_no_update_is_lost_when_other_clients_write(self, exercise):
-        withstands(exercise.CompareAndSet, CountsOnce, faults=False, runs=30)
+        withstands(exercise.CompareAndSet, LosesNoUpdate, faults=False, runs=30)

@@ -373,7 +373,9 @@ def tells_what_was_missed(trial, zxid, changes):
     tree = trial.kind(digests=False)
     last_writes = {}  # for each existing node, the zxid that last wrote its data
     watched_paths = {}  # for each client, by the last zxid that it has seen
-    for action, path, gap, data in [("create or delete", "/a", 1, b""), *changes]:
+    # In the simplest case, the missed write is not the one that has created the node.
+    opening = [("create or delete", "/a", 1, b""), ("write", "/a", 1, b"a")]
+    for action, path, gap, data in [*opening, *changes]:
         if is_possible(tree, action, path):
             zxid = next_zxid(zxid, gap)
             tree.last_processed_zxid = zxid

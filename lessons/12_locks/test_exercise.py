@@ -204,7 +204,7 @@ class TestFencedStore:
             exercise.FencedStore,
             takes_no_earlier_holder,
             cases=60,
-            first=pools.counts,
+            first=pools.one_of([7]) | pools.counts,  # 0 would look like no token
             writes=pools.some(write),
         )
 

@@ -186,7 +186,8 @@ def sweeps_only_the_abandoned(trial: Trial, ttl: int | None, start: int, actions
 
     def ask_at_several_moments() -> None:
         current_age = node.time - last_write
-        for age in (current_age, lifetime - 1, lifetime, lifetime + 1, 1_000 * lifetime):
+        # An old node comes first. A new container would suggest that its age is the reason to keep it.
+        for age in (lifetime + 1, current_age, lifetime - 1, lifetime, 1_000 * lifetime):
             if age >= current_age:  # The clock never runs backward.
                 _check_sweep(trial, sweeper, node, ttl, last_write, age)
 
@@ -213,7 +214,7 @@ def _check_sweep(
     elif ttl is None and not node.counts[CREATE]:  # a container that has never had a child
         trial.require(
             not wants_to_delete,
-            "it deletes a new container before its creator could add the first child.",
+            "it deletes a container that has never had a child. Its creator may be about to add the first one.",
             due.returns(False),
         )
     elif ttl is not None and age <= ttl:

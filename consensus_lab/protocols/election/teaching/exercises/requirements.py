@@ -422,9 +422,10 @@ def tells_who_leads(trial: Trial) -> None:
     for _ in range(4):
         sender = pick(trial, node.others)
         sender_state = pick(trial, (State.LOOKING, *State))
-        sender_round = max(1, answer.election_epoch + pick(trial, (0, 1, -1)))
+        sender_round = max(1, answer.election_epoch + pick(trial, (-1, 0, 1)))
         before = node.process.clone()
-        sender_vote = pick(trial, case.votes)
+        # In the simplest case, the sender's round and vote differ from the answer's.
+        sender_vote = pick(trial, (case.vote_of(sender), *case.votes))
         turn = node.hears(sender, Notification(sender_state, sender_vote, sender_round))
         if sender_state is State.LOOKING:
             _require_answer(node, sender, answer)
@@ -446,7 +447,7 @@ def tells_who_leads(trial: Trial) -> None:
 def _settle_on_some_leader(trial: Trial, case: _Election) -> None:
     """Let the others report the same leader until the student's server accepts it."""
     node = case.student
-    vote = pick(trial, case.votes)
+    vote = pick(trial, case.votes[::-1])  # In the simplest case, another server leads.
     leader = address_of(vote.sid)
     # A server believes that it leads only if the others say so in its own round.
     their_round = case.round if leader == node.me else case.pick_round(trial)

@@ -53,6 +53,7 @@ class CountsOnce(Requirement):
     """
 
     usual_path = "/counter"
+    others_add_more = 0  # by how much another client's amounts exceed those of the recipe
 
     def draw(self, rng: CaseRandom) -> None:
         """Draw a test case: the counter's initial data, the calls of `add`, and the additions of another client."""
@@ -67,7 +68,8 @@ class CountsOnce(Requirement):
         # An "act" is one event of the case. `self.calls` makes the act in which a client calls a method.
         calls = [self.calls(client, "add", draw_amount()) for client in self.callers(rng)]
         other_count = rng.count(1, 3)
-        other_acts = [partial(self.other_adds, amount=draw_amount()) for _ in range(other_count)]
+        other_amounts = [draw_amount() + self.others_add_more for _ in range(other_count)]
+        other_acts = [partial(self.other_adds, amount=amount) for amount in other_amounts]
         self.mix(rng, calls, other_acts)  # interleaves both lists into `self.acts`
 
     def edge_cases(self) -> list[list[Act]]:
@@ -185,6 +187,12 @@ class CountsOnce(Requirement):
                 total=correct_totals[-1],
                 plainly=tr("Your client returned a wrong total."),
             )
+
+
+class LosesNoUpdate(CountsOnce):
+    """The same for runs without faults. The clients add different amounts, so a report shows whose update is lost."""
+
+    others_add_more = 2
 
 
 class DifferentNumbers(Requirement):
