@@ -33,7 +33,8 @@ from consensus_lab.grading.exercise_text import (
     with_needs_of,
     with_plain_line_ends,
 )
-from consensus_lab.grading.lessons import SOLUTIONS, Lesson
+from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
+from consensus_lab.grading.tasks import task_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.old_versions.blanks import is_released_blank
 from consensus_lab.steps.files import Step
@@ -338,3 +339,13 @@ def hand_in_notice(text: str) -> str:
     sentence = "Python cannot run line {line}, in {name}. Repair it before you hand in the file."
     rule = rule_at(text, flaws[0])
     return tr(sentence, line=flaws[0].line, name=f"{flaws[0].name}.{rule}" if rule else flaws[0].name)
+
+
+def main_rule(lesson: Lesson, exercise: Exercise) -> str:
+    """The method that a step is about. If the exercise has several, its task begins with the one that is wrong."""
+    if len(exercise.rules) < 2 or not (lesson.folder / "README.md").is_file():
+        return exercise.rule
+    for name in re.findall(r"`(?:\w+\.)?(\w+)", task_of(exercise, lesson.read("README.md"))):
+        if name in exercise.rules:
+            return name
+    return exercise.rule

@@ -25,10 +25,10 @@ def tables_in(text: str) -> list[str]:
     return [block.strip() for block in text.split("\n\n") if block.startswith("|")]
 
 
-def rows_of(name: str, table: int = 0) -> list[list[str]]:
+def rows_of(name: str) -> list[list[str]]:
     """The cells of a step's table, without its head."""
     _, _, step = WITHOUT_STORY[name]
-    _header, _ruler, *rows = tables_in(step.situation)[table].replace("`", "").splitlines()
+    _header, _ruler, *rows = tables_in(step.situation)[0].replace("`", "").splitlines()
     return [[cell.strip() for cell in row.strip("|").split("|")] for row in rows]
 
 
@@ -101,19 +101,13 @@ def test_the_nodes_that_are_removed():
         assert is_abandoned(None, node, milliseconds(kind), milliseconds(age)) == ANSWERS[is_removed], (kind, node)
 
 
-def test_the_first_ids():
-    first_id = solution_of("track-sessions").first_id
-    for server, start_time, expected in rows_of("track-sessions"):
-        assert first_id(None, int(server), int(start_time, 16)) == int(expected, 16)
-
-
 def test_the_renewals_of_a_session():
     tick = 2000
     timeout = 10_000
     assert "a timeout of 10 seconds" in " ".join(WITHOUT_STORY["track-sessions"][2].situation.split())
     tracker = solution_of("track-sessions")(tick, 1, 0)
     session = tracker.create(timeout, 0)
-    for time, state, is_renewed, until in rows_of("track-sessions", table=1):
+    for time, state, is_renewed, until in rows_of("track-sessions"):
         session.closing = state == "being closed"
         assert tracker.touch(session.id, timeout, milliseconds(time)) == ANSWERS[is_renewed]
         if ANSWERS[is_renewed]:

@@ -14,7 +14,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.steps.exercise_code import ExerciseCode
 from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten
+from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, is_as_given, is_unwritten, main_rule
 from consensus_lab.steps.own_rules import board_for, offer_of_name
 from consensus_lab.steps.path import (
     is_optional,
@@ -232,7 +232,7 @@ class Ending:
 
 
 def _names(steps: list[LessonStep]) -> str:
-    rules = [lesson.exercise_named(step.exercise).rule for lesson, step in steps]
+    rules = [main_rule(lesson, lesson.exercise_named(step.exercise)) for lesson, step in steps]
     return tr(", ").join(dict.fromkeys(rules))
 
 
