@@ -251,7 +251,6 @@ def _advice_on_runtime_errors() -> dict[str, str]:
         r"^FrozenInstanceError": tr(
             "A message or a record cannot be changed. Create a new one with the values you need."
         ),
-        r"^AttributeError.* attribute '(?P<name>\w+)'$": tr("The value before .{name} has no such attribute."),
         **_advice_on_calls(),
         r"'(frozen)?set' object is not subscriptable": tr("A set has no positions, so it does not support [...]."),
         r"object is not subscriptable": tr(

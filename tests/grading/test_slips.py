@@ -56,8 +56,6 @@ def said_of(code):
         ("list(names)", "Is an await missing?"),
         ("names.sort()", "Is an await missing?"),
         ("a, b = names", "Is an await missing?"),
-        ("seats.quorum", "before .quorum has no such attribute"),
-        ("seats.server", "before .server has no such attribute"),
         ("def rule(request): seat\nrule(request)", "Did you mean request.seat?"),
         ("def rule(request): max([1], key=lambda _: seat)\nrule(request)", "Did you mean request.seat?"),
         ("def rule(old, new): seat\nrule(request, request)", "Several objects here have .seat,"),
@@ -114,6 +112,8 @@ def test_an_error_of_python_gets_its_likely_cause_or_its_meaning(code, advice):
         "raise NameError",
         "assert seats",
         "A1",
+        "seats.quorum",
+        "seats.server",
         "def rule(seats): index\nrule(seats)",
         "del request\nrequest",  # only the class Request is similar
     ],
@@ -204,7 +204,7 @@ def test_a_verdict_names_the_missing_call_or_the_line_that_never_ran(tmp_path):
     slips = {
         "CountingCoordinator": (
             "if len(self.votes) > 99:\n    self.conclude(Commit(yes.tx), ctx)",
-            "self.conclude was skipped because of a condition (exercise.py, line 34).",
+            "The line with self.conclude was not reached.",
         ),
         "PromisingParticipant": (
             "if not tx:\n    return\n    ctx.force(Prepared(tx, self.value, tx))\nctx.reply(Yes(tx))",

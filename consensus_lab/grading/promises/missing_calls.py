@@ -465,7 +465,7 @@ class Gap:
         written_calls = _matching_calls(code, context_methods + helpers, content_names)
         executed_lines = lines_in_file(file, student_lines)
         if len(written_calls) == 1 and written_calls[0].lineno not in executed_lines:
-            return _advice_on_skipped(written_calls[0], code, executed_lines, file.name)
+            return _advice_on_skipped(written_calls[0], code, executed_lines)
         if written_calls:
             return ""  # We cannot tell which of them was meant for this step, or whether another one is needed.
 
@@ -506,13 +506,11 @@ class Gap:
         return []
 
 
-def _advice_on_skipped(call: ast.Call, code: ast.AST, executed_lines: Container[int], file_name: str) -> str:
-    """Say that a call never ran. An editor marks the line that we name, so we prefer the condition that skipped it.
+def _advice_on_skipped(call: ast.Call, code: ast.AST, executed_lines: Container[int]) -> str:
+    """Say that a call never ran. We blame no line, because a right condition may have got a wrong input.
 
     If another branch has run in its place, then that branch may be the one that lacks the call, and we say nothing.
     """
-    name = ast.unparse(call.func)
-    conditions = []
     for node in ast.walk(code):
         if not isinstance(node, ast.If) or node.test.lineno not in executed_lines:
             continue
@@ -522,12 +520,7 @@ def _advice_on_skipped(call: ast.Call, code: ast.AST, executed_lines: Container[
                 continue
             if any(statement.lineno in executed_lines for statement in other_branch):
                 return ""
-            conditions.append(node.test.lineno)
-    if not conditions:
-        skipped = "The line with {call} was not reached ({file}, line {number})."
-        return tr(skipped, call=name, file=file_name, number=call.lineno)
-    skipped = "The line with {call} was skipped because of a condition ({file}, line {number})."
-    return tr(skipped, call=name, file=file_name, number=max(conditions))
+    return tr("The line with {call} was not reached.", call=ast.unparse(call.func))
 
 
 def _matching_calls(code: ast.AST, methods: list[str], content_names: list[str]) -> list[ast.Call]:
