@@ -29,11 +29,14 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook, writing
-from consensus_lab.kernel import Cast
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.kernel.invariant import Violation
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import with_articles
+from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.catalogue import NO_REQUESTS, RECIPE, make_cast, protocol, recast
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.free.boards import without_script
@@ -46,6 +49,7 @@ from consensus_lab.sim.trace_files import Filing, filing
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
 from consensus_lab.steps.replay import Replay, replay
+from consensus_lab.steps.rerun import unmet_goals
 from consensus_lab.steps.searchable import WHOLE_RUN_JUDGES
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
@@ -109,7 +113,7 @@ class _Search:
         if in_story := self._in_story():
             return in_story
         if finding := self._in_trials() or self._in_tests():
-            return Harm(finding.headline, finding.keep(), _run_of(finding))
+            return Harm(_missed_goal(finding) or finding.headline, finding.keep(), _run_of(finding))
         if self._error:
             sentence = tr("The search found no harm, but some runs with your rule stopped at an error.")
             return Harm(sentence, error=self._error)
@@ -169,12 +173,38 @@ def _is_harm(finding: Finding, test: Callable[[ModuleType], None]) -> bool:
     return finding.refutes not in ("", "expect") or not JUDGES.isdisjoint(test.__code__.co_names)
 
 
+def _unmet_goal(finding: Finding) -> Violation | None:
+    """The goal that the run has failed to reach, if that is its harm."""
+    unmet = unmet_goals(finding.steps[-1].world)
+    return next((violation for violation in unmet if violation.invariant.name == finding.refutes), None)
+
+
+def _missed_goal(finding: Finding) -> str:
+    """Say which goal a run has missed, if any. Its name is left out, because no step has introduced it."""
+    unmet = _unmet_goal(finding)
+    if unmet is None:
+        return ""
+    goal = translated(unmet.invariant.sentence)
+    return tr("{headline}. The run misses this goal: {goal}.", headline=with_articles(unmet.headline), goal=goal)
+
+
+def _stuck_node(finding: Finding) -> Address | None:
+    """The node that a missed goal is about, unless it is down or paused."""
+    unmet = _unmet_goal(finding)
+    named = named_in(unmet.witness, finding.cast.addresses) if unmet else []
+    return named[0] if named and finding.steps[-1].world.machines[named[0]].running else None
+
+
 def _run_of(finding: Finding) -> Replay:
     """The run for a screen. It begins to play where the student's rule first acts differently from the library's."""
     steps = finding.steps
     has_banner = bool(steps[-1].world.violations())  # The board itself announces a violated invariant.
-    captions = {} if has_banner else {len(steps): [f"✗ {finding.plain_claim or finding.headline}"]}
-    deck = Deck(World.of(finding.cast), steps, StoryNarration(captions=captions))
+    ending = _missed_goal(finding) or finding.plain_claim or finding.headline
+    captions = {} if has_banner else {len(steps): [f"✗ {ending}"]}
+    # The last picture turns to the node that is stuck, although another one has usually acted last.
+    stuck_node = _stuck_node(finding)
+    thoughts = {len(steps): Thought(stuck_node, tr("I am still waiting."))} if stuck_node else {}
+    deck = Deck(World.of(finding.cast), steps, StoryNarration(captions=captions, thoughts=thoughts))
     difference = first_difference(finding.cast, steps)
     first_different_round = deck.round_of(difference.step) if difference else 0
     return Replay(deck, max(first_different_round, deck.last - MOST_PLAYED_ROUNDS), harm=finding.headline)

@@ -16,6 +16,7 @@ from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.harm import search_for_harm
+from consensus_lab.steps.methods import with_method
 from consensus_lab.steps.replay import replay
 from consensus_lab.steps.searchable import can_search
 from tests.grading.failures import exercises_with_code, wrong_rules
@@ -121,3 +122,17 @@ def test_a_server_that_joins_without_a_quorum_is_not_said_to_have_heard_one(tmp_
     deck = search_for_harm(book, step.exercise_in(lesson)).run.deck
     assert "joins" in deck.sentence(deck.last)
     assert false_reasons(deck) == []
+
+
+@pytest.mark.long
+def test_a_missed_goal_is_told_without_its_name_and_the_picture_turns_to_the_stuck_node(tmp_path):
+    lesson, step = STEPS["two-phase-commit/in-doubt"]
+    book = start(lesson, tmp_path / lesson.name)
+    asks_once = "def inquire(self, reason, ctx):\n    self.ask(DecisionRequest(self.tx), ctx)\n"
+    book.write(with_method(book.text, lesson, step.exercise, asks_once))
+    found = search_for_harm(book, step.exercise_in(lesson))
+    ending = found.run.deck.slide(found.run.deck.last)
+    assert found.sentence.startswith("p1 has not decided.")
+    assert found.sentence in ending.narration
+    assert "AC5" not in found.sentence
+    assert ending.scene.board.thought.node == "p1"
