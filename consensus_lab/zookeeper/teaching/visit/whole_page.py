@@ -14,7 +14,7 @@ from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import heading
 from consensus_lab.zookeeper.teaching.own_server.blame import names_of, unready
 from consensus_lab.zookeeper.teaching.own_server.parts import GIVEN_LOCK_RULE, LOCK, LOCK_RULES, ServerPart
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule
 from consensus_lab.zookeeper.teaching.visit.parts_page import (
     BOX_HEIGHT,
     SEATED_PARTS,
@@ -48,6 +48,12 @@ class WholeRun(NamedTuple):
         """In the order of their keys. The lock has its given rule only if the learner has replaced that."""
         lock = LOCK._replace(rules=LOCK_RULES) if GIVEN_LOCK_RULE.name in self.own.written else LOCK
         return [*SEATED_PARTS, lock]
+
+    @property
+    def doubtful(self) -> list[WrittenRule]:
+        """The rules that have not passed their tests, beginning with those that have failed one."""
+        rules = [rule for rule in self.own.written.values() if rule.verdict != "passed"]
+        return sorted(rules, key=lambda rule: rule.verdict != "failed")
 
 
 def whole_page(run: WholeRun, chosen: ServerPart | None, width: int, height: int) -> Sheet:
@@ -94,11 +100,9 @@ def _centered(spans: Sequence[Span], width: int) -> Sheet:
 
 def _remarks(run: WholeRun, width: int) -> Sheet:
     """What this run does not vouch for, and how to use the servers. Each doubt gets one row."""
-    doubtful = [rule for rule in run.own.written.values() if rule.verdict != "passed"]
-    doubtful.sort(key=lambda rule: rule.verdict != "failed")
     doubts = unready(run.own.written.values())
-    if doubtful:
-        doubts.insert(0, tr("Still to pass their tests: {rules}.", rules=names_of(doubtful)))
+    if run.doubtful:
+        doubts.insert(0, tr("Still to pass their tests: {rules}.", rules=names_of(run.doubtful)))
     sheet = Sheet()
     for doubt in doubts:
         sheet.say(shortened(doubt, width - 2 * MARGIN), width, "amber")

@@ -75,7 +75,7 @@ class LastScreen(ChoosingScreen):
     def __init__(self, run: WholeRun, suspects: Sequence[WrittenRule]) -> None:
         super().__init__(run.own, run.parts)
         self.run = run
-        self._suspects = suspects
+        self._suspects = [*suspects, *run.doubtful]  # A project comes only after the rules have passed their tests.
         self._project = next_project(Folders(self.app.preferences).find)
 
     def sheet(self, width: int, height: int) -> Sheet:

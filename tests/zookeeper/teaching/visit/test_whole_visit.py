@@ -68,6 +68,15 @@ async def test_the_learners_lock_changes_hands_on_the_learners_servers(tmp_path:
         calls = visitor.app.screen.run.calls
         assert {"succeeds", "may_commit", "numbered", "close_session", "concerned", "before"} <= set(+calls)
         assert COMMAND in visitor.text
+
+        run = visitor.app.screen.run
+        doubtful = with_verdicts(
+            replace(run.own, written=dict(run.own.written)), succeeds="untested", may_commit="failed"
+        )
+        await visitor.app.push_screen(LastScreen(run._replace(own=doubtful), suspects=[]))
+        await visitor.until(lambda: "Enter: repair rule may_commit" in visitor.text)
+        await visitor.app.pop_screen()
+
         await visitor.pilot.press("enter")
         await visitor.until(lambda: visitor.app.return_code == 0)
     assert visitor.app.chosen_lesson == "21_log"
