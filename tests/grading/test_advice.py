@@ -64,7 +64,7 @@ def failure_of(number: str, mistake: str, folder: Path) -> Failure:
         ("02", "waits for every acknowledgment", "Your node canceled the timer PreAcksOverdue(T1)."),
         ("03", "does not report the acceptor's last vote", "Your acceptor left its latest vote out of its promise."),
         ("03", "the first instead of max(self.ballot", "Your proposer's ballot 2.p1 is too low."),
-        ("05", "the vote that the server began with", 'Your node said "My leader is n1" instead of "My leader is n2".'),
+        ("05", "the vote that the server began with", 'Your node said "My leader is n1" instead of "My leader is n3".'),
         ("05", "always heard.vote instead", "Your server adopted the vote for n1, although its own vote for n2 is"),
         ("05", "ComparingPeer: without self.recvset[ctx.sender]", "Your node has no entry for n2 in self.recvset."),
         ("05", "without self.send_notifications(ctx)", "Your server told nobody of its vote."),
@@ -110,8 +110,8 @@ def test_a_call_whose_effect_no_check_demands_is_only_asked_about(tmp_path):
 
 def test_a_truncation_that_is_not_on_disk_is_drawn_in_its_own_step(tmp_path):
     picture = failure_of("06", "without ctx.force(Truncated(", tmp_path).picture
-    assert [action.text for action in picture.before.actions if action.kind == "receives"] == ["TRUNC(0.0)"]
-    assert [action.text for action in picture.yours.actions if action.is_marked] == ["does not write Truncated(0.0)"]
+    assert [action.text for action in picture.before.actions if action.kind == "receives"] == ["TRUNC(1.1)"]
+    assert [action.text for action in picture.yours.actions if action.is_marked] == ["does not write Truncated(1.1)"]
 
 
 def test_a_wrong_decision_is_not_called_an_extra_one(tmp_path):

@@ -5,10 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import in_paragraphs
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.steps.methods import editor_text, with_method
+from consensus_lab.steps.files import steps_of
+from consensus_lab.steps.methods import editor_text, main_rule, with_method
 from consensus_lab.steps.units import listed_units
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.zookeeper.core.acl import Perms
@@ -121,3 +123,14 @@ def test_a_table_that_is_too_wide_becomes_a_list():
         "    a | b   joins two sets of permissions",
     ]
     assert prose(table, 30).plain().startswith(" • a | b: joins")
+
+
+@pytest.mark.parametrize(
+    ("name", "rule"), [("09_sessions/track-sessions", "touch"), ("12_locks/wait-in-line", "before")]
+)
+def test_a_step_with_two_methods_is_about_the_faulty_one(name, rule):
+    lesson_name, step_name = name.split("/")
+    lesson = find_lesson(lesson_name)
+    exercise = steps_of(lesson).named(step_name).exercise_in(lesson)
+    assert main_rule(lesson, exercise) == rule
+    assert rule in lesson.hints(exercise)[0].splitlines()[0]

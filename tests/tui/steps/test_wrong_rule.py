@@ -67,7 +67,9 @@ async def test_the_sentence_and_the_picture_come_from_one_run_at_every_width():
         assert learner.screen.projector is None, "the harmless run does not stay beside a syntax error"
 
 
-@pytest.mark.soak(in_ci=["paxos/count-the-votes-en"], covering="the longest cause, for which the editor makes way")
+@pytest.mark.soak_only(
+    ci_runs="test_one_key_finds_a_whole_run_that_ends_at_the_harm", cases=["paxos/count-the-votes-zh"]
+)
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("name", STARTING_RULES)
 @on_screen
@@ -84,7 +86,10 @@ async def test_the_cause_of_a_failure_is_in_sight(name: str, language: str):
 @on_screen
 async def test_one_key_finds_a_whole_run_that_ends_at_the_harm():
     async with in_editor((100, 30), ZAB, "when-to-commit") as learner:
-        assert OFFER in await learner.run(TWO_ACKS)
+        long_rule = TWO_ACKS.replace("\n", "\n" + "    pass\n" * 12)  # Its editor must make way for the cause.
+        shown = await learner.run(long_rule)
+        assert missing_on_screen(learner.screen.verdict.failure, shown) == []
+        assert OFFER in shown
         await learner.press("escape", "f")
         shown = await learner.wait()
         assert HARM in shown
