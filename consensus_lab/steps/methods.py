@@ -345,7 +345,8 @@ def main_rule(lesson: Lesson, exercise: Exercise) -> str:
     """The method that a step is about. If the exercise has several, its task begins with the one that is wrong."""
     if len(exercise.rules) < 2 or not (lesson.folder / "README.md").is_file():
         return exercise.rule
-    for name in re.findall(r"`(?:\w+\.)?(\w+)", task_of(exercise, lesson.read("README.md"))):
+    names: list[str] = re.findall(r"`(?:\w+\.)?(\w+)", task_of(exercise, lesson.read("README.md")))
+    for name in names:
         if name in exercise.rules:
             return name
     return exercise.rule

@@ -64,24 +64,36 @@ def comparison_svg(comparison: Comparison, width: int = WIDE_PICTURE, *, standal
 
 def _panels(comparison: Comparison, width: int) -> tuple[list[str], float]:
     before, yours, required = comparison.titled_panels()
-    if width < WIDE_PICTURE or comparison.is_history:
-        tiers = [[before], [yours], [required]]
+    is_one_list = width < WIDE_PICTURE or comparison.is_history
+    if is_one_list:
+        parts, bottom = _side_by_side(comparison, [before], 1, width)
     elif comparison.path.lines:
-        tiers = [[before], [yours, required]]
+        parts, bottom = _first_panel_in_two_columns(comparison, width)
     else:
-        tiers = [[before, yours, required]]
-    parts: list[str] = []
-    top = 1.0
+        return _side_by_side(comparison, [before, yours, required], 1, width)
+    if comparison.path.lines:
+        strip = _Painter(1, bottom + GAP, width - 2, "ink", subject="")
+        strip.code_path(comparison.path)
+        parts += strip.finished()
+        bottom = strip.y + PADDING
+    tiers = [[yours], [required]] if is_one_list else [[yours, required]]
     for tier in tiers:
-        drawn, bottom = _side_by_side(comparison, tier, top, width)
+        drawn, bottom = _side_by_side(comparison, tier, bottom + GAP, width)
         parts += drawn
-        top = bottom + GAP
-        if comparison.path.lines and tier is tiers[0]:
-            strip = _Painter(1, top, width - 2, "ink", subject="")
-            strip.code_path(comparison.path)
-            parts += strip.finished()
-            top = strip.y + PADDING + GAP
-    return parts, top - GAP
+    return parts, bottom
+
+
+def _first_panel_in_two_columns(comparison: Comparison, width: int) -> tuple[list[str], float]:
+    """What has happened, and beside it the state that the rule finds."""
+    heading, tone, panel = comparison.titled_panels()[0]
+    half = (width - 2) / 2
+    events = _Painter(1, 1, half if panel.rows else width - 2, tone, comparison.subject)
+    state = _Painter(1 + half, 1, half, tone, comparison.subject)
+    _, *row_stages = state.stages(heading, Panel(rows=panel.rows), comparison.labels)  # One heading is enough.
+    for draw in (*events.stages(heading, Panel(actions=panel.actions), labels=()), *row_stages):
+        draw()
+    bottom = max(events.y, state.y) + PADDING
+    return [rectangle(Box(1, 1, width - 1, bottom), "plate grey", 10), *events.parts, *state.parts], bottom
 
 
 def _side_by_side(
@@ -125,7 +137,7 @@ class _Painter:
         self._room = int(width) - 2 * PADDING
         self._tone = tone
         self._subject = subject
-        self._parts: list[str] = []
+        self.parts: list[str] = []
         self.y = top + PADDING
 
     def stages(self, heading: str, panel: Panel, labels: Sequence[str]) -> list[Callable[[], None]]:
@@ -141,18 +153,18 @@ class _Painter:
 
     def finished(self) -> list[str]:
         frame = self._frame._replace(bottom=self.y + PADDING)
-        return [rectangle(frame, f"plate {'grey' if self._tone == 'ink' else self._tone}", 10), *self._parts]
+        return [rectangle(frame, f"plate {'grey' if self._tone == 'ink' else self._tone}", 10), *self.parts]
 
     def _text(self, text: str, tone: str, font: int = FONT, *, bold: bool = False) -> None:
         words = block(text, font, bold, self._room)
-        self._parts.append(write(words, self._left, self.y + words.height / 2, tone, 0))
+        self.parts.append(write(words, self._left, self.y + words.height / 2, tone, 0))
         self.y += words.height
 
     def _highlight(self, first_part: int, top: float) -> None:
         """Put a tinted box behind all that was drawn from this part on. A bar at its edge shows without color, too."""
         box = Box(self._left - 6, top - 2, self._right + 6, self.y + 2)
         bar = rectangle(box._replace(right=box.left + 2), f"solid {self._tone}", 1)
-        self._parts.insert(first_part, rectangle(box, f"tinted thin {self._tone}", 3) + bar)
+        self.parts.insert(first_part, rectangle(box, f"tinted thin {self._tone}", 3) + bar)
 
     def _heading(self, heading: str, has_rows: bool) -> None:
         self._text(heading, self._tone, HEADING_FONT, bold=True)
@@ -167,7 +179,7 @@ class _Painter:
         left = x - width if ends_there else x
         box = Box(left, self.y, left + width, self.y + max(words.height + 8, NODE_HEIGHT))
         classes = "tinted blue" if is_judged else "plate grey"
-        self._parts.append(rectangle(box, classes, NODE_HEIGHT / 2) + write(words, *box.middle, "ink"))
+        self.parts.append(rectangle(box, classes, NODE_HEIGHT / 2) + write(words, *box.middle, "ink"))
         return box
 
     # -- the state -----------------------------------------------------------------------------------------------------
@@ -176,7 +188,7 @@ class _Painter:
         """Draw a label and its chips, which continue on further lines if necessary."""
         if row is None:
             return
-        first_part = len(self._parts)
+        first_part = len(self.parts)
         top = self.y
         has_indexes = any(chip.label for chip in row.chips)
         headroom = INDEX_FONT + 3 if has_indexes else 0
@@ -184,7 +196,7 @@ class _Painter:
         label = block(row.label, SMALL_FONT, row.is_marked, self._room)
         line_height = max(label.height, FONT + 10)
         label_tone = self._tone if row.is_marked else "grey"
-        self._parts.append(write(label, self._left, self.y + line_height / 2, label_tone, 0))
+        self.parts.append(write(label, self._left, self.y + line_height / 2, label_tone, 0))
 
         x = self._left + label.width + SPACE
         for chip in row.chips:
@@ -216,18 +228,18 @@ class _Painter:
         head_lines = max((len(head.split()) for head in heads), default=0) if panel.begins_grid(row) else 0
         line_height = SMALL_FONT + 4
         top = self.y + head_lines * line_height
-        self._parts.append(write(block(row.label, SMALL_FONT), self._left, top + NODE_HEIGHT / 2, "grey", 0))
+        self.parts.append(write(block(row.label, SMALL_FONT), self._left, top + NODE_HEIGHT / 2, "grey", 0))
         chips = {chip.label: chip._replace(label="") for chip in row.chips}
         x = self._left + label_width
         for head, width in zip(heads, widths, strict=True):
             box = Box(x, top, x + width - SPACE, top + NODE_HEIGHT)
             for index, word in enumerate(head.split()[:head_lines]):
                 y = self.y + index * line_height + SMALL_FONT / 2
-                self._parts.append(write(block(word, SMALL_FONT), box.middle[0], y, "grey"))
+                self.parts.append(write(block(word, SMALL_FONT), box.middle[0], y, "grey"))
             if head in chips:
                 self._chip(chips[head], box, row.is_marked)
             else:
-                self._parts.append(rectangle(box, "plate grey", 5))
+                self.parts.append(rectangle(box, "plate grey", 5))
             x += width
         self.y = top + NODE_HEIGHT + SPACE
 
@@ -243,14 +255,14 @@ class _Painter:
         tone: str = self._tone if is_marked and chip.tone == "ink" else chip.tone
         if chip.look == "gone":
             tone = "grey"
-            self._parts.append(rectangle(box, "dashed thin grey", 5))
+            self.parts.append(rectangle(box, "dashed thin grey", 5))
         elif chip.look != "plain":
-            self._parts.append(rectangle(box, f"{chip.look} {tone}", 5))
-        self._parts.append(write(words, x, y, "ground" if chip.look == "solid" else tone))
+            self.parts.append(rectangle(box, f"{chip.look} {tone}", 5))
+        self.parts.append(write(words, x, y, "ground" if chip.look == "solid" else tone))
         if chip.look == "gone":
-            self._parts.append(path(f"M{box.left:.0f} {box.bottom:.0f}L{box.right:.0f} {box.top:.0f}", "thin grey"))
+            self.parts.append(path(f"M{box.left:.0f} {box.bottom:.0f}L{box.right:.0f} {box.top:.0f}", "thin grey"))
         if chip.label:
-            self._parts.append(write(block(chip.label, INDEX_FONT), x, box.top - INDEX_FONT / 2 - 2, "grey"))
+            self.parts.append(write(block(chip.label, INDEX_FONT), x, box.top - INDEX_FONT / 2 - 2, "grey"))
 
     # -- a section of a project's report -------------------------------------------------------------------------------
 
@@ -276,7 +288,7 @@ class _Painter:
             for piece in PIECE_OF_DRAWING.finditer(line):
                 left = self._left + pitch * width_of(line[: piece.start()])
                 length = min(block(piece[0], font).width, pitch * width_of(piece[0]))
-                self._parts.append(
+                self.parts.append(
                     f'<text class="ink" x="{left:.0f}" y="{self.y + font:.0f}" font-size="{font}" '
                     f'textLength="{length:.0f}" lengthAdjust="spacingAndGlyphs">{escape(clean(piece[0]))}</text>'
                 )
@@ -284,11 +296,11 @@ class _Painter:
 
     def _item(self, item: Item, margin: int) -> None:
         """Draw a paragraph with its label in the margin, and its remark below it."""
-        first_part = len(self._parts)
+        first_part = len(self.parts)
         top = self.y
         left = self._left + margin
         label = block(item.label, FONT, True)
-        self._parts.append(write(label, left - PADDING, top + label.height / 2, "ink", 1))
+        self.parts.append(write(label, left - PADDING, top + label.height / 2, "ink", 1))
         self.y += self._cell(item.text, left, self._room - margin, "ink")
         self.y += self._cell(item.remark, left, self._room - margin, "blue")
         if item.is_marked:
@@ -318,7 +330,7 @@ class _Painter:
         if not text:
             return 0
         words = block(text, FONT, False, room)
-        self._parts.append(write(words, left, self.y + words.height / 2, tone, 0))
+        self.parts.append(write(words, left, self.y + words.height / 2, tone, 0))
         return words.height
 
     # -- the path ------------------------------------------------------------------------------------------------------
@@ -342,27 +354,27 @@ class _Painter:
         room = self._room - NUMBER_WIDTH
         number = block(str(line.number), FONT)
         code = block(line.code, FONT, False, room)
-        self._parts.append(write(number, left - PADDING, self.y + number.height / 2, "grey", 1))
-        self._parts.append(write(code, left, self.y + code.height / 2, "ink", 0))
+        self.parts.append(write(number, left - PADDING, self.y + number.height / 2, "grey", 1))
+        self.parts.append(write(code, left, self.y + code.height / 2, "ink", 0))
         self.y += code.height
         if not line.remark:
             return
         indent = 2 * PADDING
         remark = block(f"→ {line.remark}", FONT, False, room - indent)
         if code.height == remark.height == number.height and code.width + indent + remark.width <= room:
-            self._parts.append(write(remark, left + code.width + indent, self.y - code.height / 2, "blue", 0))
+            self.parts.append(write(remark, left + code.width + indent, self.y - code.height / 2, "blue", 0))
         else:
-            self._parts.append(write(remark, left + indent, self.y + remark.height / 2, "blue", 0))
+            self.parts.append(write(remark, left + indent, self.y + remark.height / 2, "blue", 0))
             self.y += remark.height
 
     # -- the actions ---------------------------------------------------------------------------------------------------
 
     def _actions(self, actions: Sequence[Action], has_rule: bool) -> None:
         if actions and has_rule:
-            self._parts.append(path(f"M{self._left:.0f} {self.y + 2:.0f}H{self._right:.0f}", "thin faint"))
+            self.parts.append(path(f"M{self._left:.0f} {self.y + 2:.0f}H{self._right:.0f}", "thin faint"))
             self.y += 2 * SPACE
         for action in actions:
-            first_part = len(self._parts)
+            first_part = len(self.parts)
             top = self.y
             tone = self._tone if action.is_marked else "ink"
             if action.kind == "note":
@@ -383,15 +395,15 @@ class _Painter:
         room = self._room - start.width - SHORTEST_ARROW
         end = self._node(receiver, self._right, room, is_judged=not is_sent, ends_there=True)
         y = self.y + NODE_HEIGHT / 2
-        self._parts.append(path(f"M{start.right + 3:.0f} {y:.0f}H{end.left - 10:.0f}", f"thick {tone}"))
-        self._parts.append(tip((end.left - 3, y), (start.right, y), tone))
+        self.parts.append(path(f"M{start.right + 3:.0f} {y:.0f}H{end.left - 10:.0f}", f"thick {tone}"))
+        self.parts.append(tip((end.left - 3, y), (start.right, y), tone))
         self.y = max(start.bottom, end.bottom) + 3
 
         if action.speech:
             words = block(action.speech, FONT, True, self._room - 16)
             bubble = Box(self._left, self.y + 7, self._left + words.width + 16, self.y + words.height + 15)
             tail = path(f"M{bubble.left + 10:.0f} {bubble.top:.0f}l4 -7l5 7", f"thin {tone}")
-            self._parts.append(rectangle(bubble, f"plate {tone}", 8) + tail + write(words, *bubble.middle, tone))
+            self.parts.append(rectangle(bubble, f"plate {tone}", 8) + tail + write(words, *bubble.middle, tone))
             self.y = bubble.bottom + 3
         # The space lets a long message break after its name.
         text = action.text if len(action.text) < 24 else action.text.replace("(", " (", 1)

@@ -139,7 +139,7 @@ def _table(section: Section, width: int) -> list[Line]:
 def _path_blocks(path: CodePath, width: int, *, names_first_function: bool = True) -> list[list[Line]]:
     """A block for each line of code. The first line in a function has that function's name above it."""
     margin = max((len(str(line.number)) for line in path.lines), default=0) + 3
-    blocks = []
+    blocks: list[list[Line]] = []
     for caption, stretch in path.by_function():
         above = [[Span(f" {text}", "grey")] for text in _wrapped_code(caption, width - 1)]
         first, *others = (_path_line(line, margin, width - margin) for line in stretch)

@@ -73,9 +73,10 @@ async def test_the_sentence_and_the_picture_come_from_one_run_at_every_width():
 @pytest.mark.parametrize("language", ["en", "zh"])
 @pytest.mark.parametrize("name", STARTING_RULES)
 @on_screen
-async def test_the_cause_of_a_failure_is_in_sight(name: str, language: str):
+async def test_the_cause_of_a_failure_is_in_sight(name: str, language: str, monkeypatch: pytest.MonkeyPatch):
     """tests/steps/test_shipped_steps.py checks every starting rule in CI, but without a screen."""
     lesson, step = STARTING_RULES[name]
+    monkeypatch.setenv("CONSENSUS_LAB_LANG", language)  # for the process of the tests
     with speaking(language):
         async with in_editor((100, 30), lesson, step.name) as learner:
             await learner.press("ctrl+r")
