@@ -157,7 +157,7 @@ def test_a_late_record_is_not_called_wrong(mistake, tmp_path):
 
 def test_a_truncation_at_the_wrong_zxid_is_not_called_missing(tmp_path):
     mistake = ("06", "TruncatingFollower", "Truncated(trunc.zxid)", "Truncated(self.history.last_logged)")
-    assert "wrote Truncated(1.1) instead of Truncated(0.0)" in headline(failure_of(*mistake, tmp_path))
+    assert "wrote Truncated(1.3) instead of Truncated(1.1)" in headline(failure_of(*mistake, tmp_path))
 
 
 # -- await -------------------------------------------------------------------------------------------------------------
