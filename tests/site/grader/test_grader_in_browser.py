@@ -215,8 +215,8 @@ def test_code_reaches_no_storage_and_that_of_a_link_leaves_nothing_behind(tab):
         f"import js\nhas = [name for name in {names} if hasattr(js, name)]\njs.left = 1\nraise OSError(has)\n{SOLVED}"
     )
     for foreign in (True, False):
-        said = tab.at(PING.name).grade(text, foreign=foreign, **FIRST)["failures"][0]["sentence"]
-        assert said.endswith("['postMessage']")
+        (warning,) = tab.at(PING.name).grade(text, foreign=foreign, **FIRST)["warnings"]
+        assert "OSError: ['postMessage']" in warning
 
 
 CHECK_EVERY_SCHEDULE = """
