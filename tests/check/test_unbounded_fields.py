@@ -49,3 +49,8 @@ def test_a_curve_is_drawn_beside_its_figures() -> None:
     assert growth.still_growing
     assert str(growth) == "a1.promised ▁▂▄█ has had 1, 2, 4, 8 values within 0 to 3 steps of a1"
     assert not Growth("a1", "state", (1, 2, 3, 3)).still_growing
+
+
+def test_the_curve_of_a_deep_search_still_fits_a_line() -> None:
+    growth = Growth("s1", "heard", tuple(range(1, 3002)))
+    assert str(growth) == "s1.heard ▁▁▂▂▃▄▄▅▆▆▇█ has had 1, 2, 3, …, 3001 values within 0 to 3000 steps of s1"

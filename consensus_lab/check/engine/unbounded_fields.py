@@ -26,6 +26,7 @@ JOURNAL = "journal"
 """The journal is treated as one more field, with this name."""
 BARS = "▁▂▃▄▅▆▇█"
 """The characters with which a verdict draws how a field's number of values grows."""
+MOST_BARS = 12
 
 
 @dataclass(frozen=True)
@@ -45,9 +46,14 @@ class Growth:
     def __str__(self) -> str:
         """For example: ``a1.ballot ▁▂▅█ has had 1, 2, 4, 6 values within 0 to 3 steps of a1``."""
         numbers = ", ".join(str(count) for count in self.counts)
+        drawn = self.counts
+        if len(self.counts) > MOST_BARS:  # A depth-first search or a walk may take thousands of steps.
+            numbers = ", ".join(map(str, (*self.counts[:3], "…", self.counts[-1])))
+            last = len(self.counts) - 1
+            drawn = tuple(self.counts[bar * last // (MOST_BARS - 1)] for bar in range(MOST_BARS))
         tallest_bar = len(BARS) - 1
         highest_count = self.counts[-1]
-        curve = "".join(BARS[tallest_bar * count // highest_count] for count in self.counts)
+        curve = "".join(BARS[tallest_bar * count // highest_count] for count in drawn)
         steps = f"within 0 to {len(self.counts) - 1} steps of {self.node}"
         return f"{self.node}.{self.field} {curve} has had {numbers} values {steps}"
 
