@@ -23,11 +23,11 @@ GUESSES = {
         "s1 has no timer running at the end, so it does nothing until a message arrives.",
     ),
     # A crash loses a record, but the server gets it again, so the order of its writes is not the cause.
-    "21-8-snapshot-is-not-installed": (79, "It leads directly to the violation, and no earlier step stands out."),
+    "21-8-snapshot-is-not-installed": (79, "It leads directly to the violation."),
     # The log is right to forget how far it has delivered.
-    "22-3-restores_only_its_values": (39, "It leads directly to the violation, and no earlier step stands out."),
+    "22-3-restores_only_its_values": (39, "It leads directly to the violation."),
     # In stage 4, a leader is meant to answer a read without asking anybody.
-    "22-4-ready_at_once": (43, "It leads directly to the violation, and no earlier step stands out."),
+    "22-4-ready_at_once": (43, "It leads directly to the violation."),
     "22-5-minority_is_enough": (144, "s5 answers after hearing from 2 of 5 servers, itself included, since step 137."),
 }
 

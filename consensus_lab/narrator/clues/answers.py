@@ -197,7 +197,7 @@ def last_resort(run: Origins) -> Suspects:
         reason = tr("No message arrives after it until a timer fires.")
         yield Suspect(max(arrivals, default=0), followed(reason, timing), me, other=answering_step)
     if run.step(run.last_rule_step).rule:
-        reason = tr("It leads directly to the violation, and no earlier step stands out.")
+        reason = tr("It leads directly to the violation.")
         yield Suspect(run.last_rule_step, reason, is_symptom=True)
 
 

@@ -186,7 +186,9 @@ def _waits_too_long(run: Origins, waiting: Address) -> Suspects:
 
 def _lack_of_timer(run: Origins, server: Address, number: int) -> str:
     """Say why it matters that a server has no timer. The step `number` is blamed only if a rule has run in it."""
-    if not number or run.step(number).rule not in NO_RULE:
+    if not number:  # The server may have no rule for its start.
+        return tr("{node} has no timer running at the end, so perhaps it should set one when it starts.", node=server)
+    if run.step(number).rule not in NO_RULE:
         return tr("{node} has no timer running at the end, so perhaps this rule should have set one.", node=server)
     had_leader = bool(run.elections) or any(run.leads(node, after=0) for node in run.servers)
     has_leader = any(run.leads(node, after=len(run.steps)) for node in run.servers)
@@ -365,4 +367,4 @@ def _any_late_step(run: Origins, waiting: Address) -> Suspects:
     others = [number for number in steps if not isinstance(run.step(number).choice, Fire)]
     for number in timeouts + others:
         if waiting not in run.servers or run.actor(number) == waiting:
-            yield Suspect(number, tr("It does not end the wait, and no other step stands out."))
+            yield Suspect(number, tr("It does not end the wait."))

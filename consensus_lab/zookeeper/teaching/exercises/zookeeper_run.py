@@ -183,6 +183,8 @@ def _describe_arrival(delivery: Deliver, step: WorldStep, changes: list[str], gr
 def with_version_remark(text: str, choice: Choice, grader: str) -> str:
     """Add a remark to the line of a step in which the student's code overwrites a node whatever its version is."""
     if isinstance(choice, Deliver) and choice.sender != grader and _ignores_the_version(choice.message):
+        if isinstance(choice.message, m.Multi):
+            return tr("{write} (none of these writes checks a version)", write=text)
         return tr("{write} (without a version check)", write=text)
     return text
 
