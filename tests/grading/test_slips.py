@@ -358,6 +358,11 @@ def test_a_watcher_alone_on_its_line_lacks_its_await(tmp_path):
     assert advice == "An await is missing before changed (exercise.py, line 7)."
 
 
+@pytest.mark.parametrize("line", ["contine", "total = 1; total", "total = int(b'1'); total"])
+def test_any_other_name_alone_on_its_line_does_not(tmp_path, line):
+    assert "await" not in advice_for(RECIPE + line, tmp_path)
+
+
 def test_an_attribute_that_the_library_begins_can_be_misspelt_too(tmp_path):
     assert advice_for(RECIPE + "self.nodez = []", tmp_path).endswith("Did you mean self.node?")
 

@@ -35,8 +35,16 @@ def missing_awaits(code: ast.AST, loaded: ModuleType) -> Iterator[ast.Call | ast
             match node:
                 case ast.Call() if results.needs_await(node) and not results.may_be_awaited(node, coroutine):
                     yield node
-                case ast.Expr(value=ast.Name() as variable):
+                case ast.Expr(value=ast.Name() as variable) if variable.id in _watchers_in(coroutine):
                     yield variable  # A line with only a name does nothing. It was meant to be ``await changed``.
+
+
+def _watchers_in(coroutine: ast.AST) -> Iterator[str]:
+    """The variables to which a coroutine assigns a `Watcher`."""
+    for node in ast.walk(coroutine):
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=ast.Call(func=ast.Name(id="Watcher"))):
+                yield name
 
 
 def _coroutine_names(code: ast.AST, loaded: ModuleType) -> list[str]:

@@ -165,6 +165,7 @@ def test_a_process_that_is_started_by_hand_says_what_it_needs(capsys, tmp_path: 
 def test_a_lost_update_is_told_by_the_reads_and_writes_of_the_count_with_their_steps(warm, tmp_path: Path):
     bug = BUGS["CountsWithoutVersion"]
     result = grade(hand_in(WORKERS, bug, tmp_path), only=bug.stage, briefly=True, start=warm).results[0]
+    assert "is deleted (without a version check)" not in result.message, "the remark is about the whole transaction"
     reads = re.findall(r"(\d+)\. (c\d) asks for the data of /count: '0'", result.message)
     assert len({client for _, client in reads}) == result.message.count("/count becomes '1'") == 2
     assert not re.search("deliver|zxid|children", result.message)
