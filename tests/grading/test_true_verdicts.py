@@ -48,8 +48,9 @@ def test_the_verdict_names_the_cause(step: str, old: str, new: str, verdict: str
 
 
 def test_the_facts_of_a_new_epoch_have_every_report(tmp_path: Path):
-    failure = failure_after("zab/a-new-epoch", "self.history.last_logged.epoch", "accepted", tmp_path)
-    facts = "the leader has accepted epoch 0; n2 has accepted epoch 1; n3 has accepted epoch 0"
+    forgets_earlier_reports = "max(self.accepted_epoch, accepted)"
+    failure = failure_after("zab/a-new-epoch", "self.history.last_logged.epoch", forgets_earlier_reports, tmp_path)
+    facts = "the leader has accepted epoch 0; n2 has accepted epoch 4; n3 has accepted epoch 0"
     assert facts in failure.picture.in_words()
 
 
