@@ -48,10 +48,15 @@ def _natural_sort_key(name: str) -> list[tuple[bool, int, str]]:
 
 
 def report_lines(sweep: Sweep, details: Iterable[str] | None = None) -> Iterator[str]:
-    """Yield the result as lines of text. The `details` take the place of the table of failures."""
+    """Yield the result as lines of text. The `details` take the place of the failures and the warnings."""
     tally = sweep.tally
     yield from (summary(sweep), "")
-    yield from _table_of_failures(tally.failures) if details is None else details
+    if details is None:
+        yield from _table_of_failures(tally.failures)
+        warnings = [warning for row in tally.rows for warning in row.get("warnings", ())]
+        yield from (f"  {warning}" for warning in dict.fromkeys(warnings))
+    else:
+        yield from details
 
     all_seeds_passed = sweep.work.kind == "seeds" and tally.done and not tally.failures
     if all_seeds_passed and not tally.counters["decisions"]:
