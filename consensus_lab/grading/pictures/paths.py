@@ -196,17 +196,6 @@ class PathTracer:
                 caller.visit.texts[part] = text
 
 
-@contextmanager
-def untraced() -> Iterator[None]:
-    """Hide the calls in this block from a tracer."""
-    trace = sys.gettrace()
-    sys.settrace(None)
-    try:
-        yield
-    finally:
-        sys.settrace(trace)
-
-
 def _returns(frame: FrameType) -> bool:
     """Whether a frame ends with a result. Python reports the return of None if it ends with an error, too."""
     return dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")

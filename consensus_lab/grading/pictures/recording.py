@@ -13,10 +13,11 @@ from dataclasses import dataclass, field
 from functools import wraps
 from typing import Any
 
-from consensus_lab.grading.pictures.paths import PathTracer, untraced
+from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.values import Reader, State, facts_of_case, is_collection, shown_part
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Broken, Trial
+from consensus_lab.grading.runner.probes import tracing
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.context import Effect
 
@@ -154,7 +155,7 @@ class Recording:
     def _enter_rule(self, moment: Moment, arguments: dict[str, object]) -> None:
         """Read the state again, because what the library has done earlier in this step is not the student's doing."""
         self._has_entered_rule = True
-        with untraced():  # Reading a property may run the student's code, which is no part of the path.
+        with tracing(None):  # Reading a property may run the student's code, which is no part of the path.
             moment.before = self._reader.state(moment.judged, self._demanded)
             for name, value in arguments.items():
                 if is_collection(value):  # Any other argument is the message or a part of it, which is shown anyway.

@@ -33,7 +33,7 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, taught_in
 from consensus_lab.grading.projects.guards import content_in
 from consensus_lab.grading.promises.missing_awaits import missing_awaits
-from consensus_lab.grading.runner.probes import TraceFunction
+from consensus_lab.grading.runner.probes import TraceFunction, tracing
 from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
 from consensus_lab.kernel.python_errors import advice_on
@@ -497,7 +497,7 @@ class Gap:
                 chains.append([caller.f_code.co_name for caller, _ in walk_stack(frame)])
             return trace
 
-        with _tracing(trace):
+        with tracing(trace):
             _effects_of(library_process, self.before, self.message, self.ctx)
         names = chains[0] if chains else []  # It begins with the innermost call.
         for depth, name in enumerate(names[: names.index("_effects_of")] if names else []):
@@ -621,18 +621,8 @@ def traced_lines() -> Iterator[TracedLines]:
         lines[frame.f_code, frame.f_lineno] = None
         return trace
 
-    with _tracing(trace):
+    with tracing(trace):
         yield lines
-
-
-@contextmanager
-def _tracing(trace: TraceFunction) -> Iterator[None]:
-    previous_tracer = sys.gettrace()
-    sys.settrace(trace)
-    try:
-        yield
-    finally:
-        sys.settrace(previous_tracer)
 
 
 def lines_in_file(file: Path, traced: TracedLines) -> set[int]:

@@ -26,6 +26,17 @@ ROOM = 200
 UNFIT = "not judged: the grader cannot watch your code on Python {version}. Use Python 3.11 to 3.15."
 
 
+@contextmanager
+def tracing(trace: TraceFunction | None) -> Iterator[None]:
+    """Use this trace function during the block, or none at all, and then put the previous one back."""
+    previous_trace = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        yield
+    finally:
+        sys.settrace(previous_trace)
+
+
 def require(works: bool) -> None:
     """Raise NotJudged unless `works`, which is the result of a probe, such as TRACING."""
     if not works:
@@ -78,12 +89,8 @@ def _tracing_works() -> bool:
             traced_lines.append(frame.f_lineno)
         return trace
 
-    previous_trace = sys.gettrace()
-    sys.settrace(trace)
-    try:
+    with tracing(trace):
         _Sample().call()
-    finally:
-        sys.settrace(previous_trace)
     line_after_def = _Sample.call.__code__.co_firstlineno + 1
     return line_after_def in traced_lines
 
