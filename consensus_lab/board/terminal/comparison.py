@@ -143,7 +143,9 @@ def _path_blocks(path: CodePath, width: int, *, names_first_function: bool = Tru
     for caption, stretch in path.by_function():
         above = [[Span(f" {text}", "grey")] for text in _wrapped_code(caption, width - 1)]
         first, *others = (_path_line(line, margin, width - margin) for line in stretch)
-        blocks += [[*above, *first] if blocks or names_first_function else first, *others]
+        if not blocks and not names_first_function:
+            above = []
+        blocks += [[*above, *first], *others]
     return blocks
 
 
