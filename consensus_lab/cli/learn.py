@@ -146,7 +146,8 @@ def steps_command(lesson: str | None) -> None:
     it, too.
 
     LESSON can also be a file from the site, or one that was packed for handing in. It is unpacked into your lessons'
-    folders, and you continue where that work ends. Of two answers, the better one stays and the other is backed up.
+    folders, and you continue where that work ends. Work that continues yours is taken whole. If you have edited both
+    copies, the better answer stays. The other version is always backed up.
     """
     from consensus_lab import tui
     from consensus_lab.cli.play import require_screen
