@@ -82,6 +82,6 @@ if _is_the_program():
 
 from consensus_lab.old_versions.import_paths import install  # noqa: E402 - its imports take milliseconds
 
-__version__ = "0.11.0"
+__version__ = "0.12.0"
 
 install()

@@ -27,6 +27,7 @@ DIGESTS = {
     "0.8.0": "f032deed9b94f73f",
     "0.9.0": "2264adcc08c0246d",
     "0.10.0": "942eb8fc77b2da8c",
+    "0.11.0": "455bb92a3d208711",
 }
 """Of what each release says about its stories. `make release` adds an entry. Never change one."""
 
