@@ -140,7 +140,7 @@ def test_a_pool_finds_the_same_as_one_process_even_if_a_worker_is_killed(tmp_pat
     def kill_one(sweep: Sweep) -> None:
         if not killed:
             killed.append(multiprocessing.active_children()[0])
-            os.kill(killed[0].pid or 0, signal.SIGKILL)
+            os.kill(killed[0].pid, signal.SIGKILL)
 
     work = of_class(tmp_path, HASTY, "Hasty")
     alone = Sweep(work, Serial()).run(range(1, 41))

@@ -6,7 +6,8 @@ fork begins in the same state, and whatever a graded file does ends with its for
 or of a teacher's own lesson, so each run reads those files anew.
 
 For each run, the warm process reads a line of JSON from its standard input: [pytest's arguments, the file for the
-output, the working folder]. It answers with two lines: the process id of the fork, and later its exit code.
+output, the working folder]. It answers with the process id of the fork, as in `<forked 14298>`, and later with its exit
+code, as in `<ended 0>`.
 
 Windows has no fork, and on macOS it is not safe. There a spare process does the imports in the background, and serves a
 single run itself. Then the next spare is started.
@@ -17,6 +18,7 @@ from __future__ import annotations
 import gc
 import json
 import os
+import re
 import select
 import shutil
 import signal
@@ -39,6 +41,9 @@ from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.descriptor import built_in
 
 KILLED = -9  # the return code of a process that SIGKILL has ended
+ANSWER = re.compile(rb"<(?P<kind>forked|ended) (?P<number>-?\d{1,9})>")
+"""Matches a whole answer of the warm process. The same pipe gets whatever Python prints at its start, and an answer may
+be cut short when the process is ended. Neither must be taken for a process id, because that gets a signal."""
 READY_SESSION = "consensus_lab.grading.runner.ready_session"
 """This module is imported by name, because it imports pytest, which the grader's own process does not need."""
 LATE_IMPORTS = (
@@ -186,24 +191,40 @@ class Fork:
 
     def __init__(self, answers: IO[bytes]) -> None:
         self._answers = answers
-        self._pid = answers.readline()  # It is empty if the warm process has died.
+        self._pid: int | None = None
         self.returncode: int | None = None
+        while self._pid is None and self.returncode is None:
+            self._read_answer(timeout=None)
+
+    def _read_answer(self, timeout: float | None) -> None:
+        """Read up to the end of the next answer, and no further, because what follows belongs to the next fork."""
+        received = b""
+        while (answer := ANSWER.search(received)) is None:
+            readable, _, _ = select.select([self._answers], [], [], timeout)
+            if not readable:  # An answer is written all at once, so no part of one is lost here.
+                raise subprocess.TimeoutExpired("pytest", timeout or 0)
+            byte = self._answers.read(1)
+            if not byte:  # The warm process has died.
+                self.returncode = KILLED
+                return
+            received = b"" if byte == b"\n" else received + byte
+        if answer["kind"] == b"forked":
+            self._pid = int(answer["number"])
+        else:
+            self.returncode = int(answer["number"])
 
     def wait(self, timeout: float | None = None) -> int:
         """Wait until the warm process reports the exit code of the fork."""
-        if self.returncode is None:
-            readable, _, _ = select.select([self._answers], [], [], timeout)
-            if not readable:
-                raise subprocess.TimeoutExpired("pytest", timeout or 0)
-            line = self._answers.readline()
-            self.returncode = int(line) if line else KILLED
+        while self.returncode is None:
+            self._read_answer(timeout)
         return self.returncode
 
     def end(self) -> None:
         """Kill the fork and all the processes that it started."""
-        if self._pid:
+        # For `killpg`, 0 means our own group, and on Linux 1 means every process of the user.
+        if self._pid is not None and self._pid > 1 and self._pid != os.getpgrp():
             with suppress(ProcessLookupError):
-                os.killpg(int(self._pid), signal.SIGKILL)
+                os.killpg(self._pid, signal.SIGKILL)
         self.wait()
 
 
@@ -263,10 +284,15 @@ def _serve_requests(*, once: bool) -> None:
         pid = os.fork()
         if pid == 0:
             os.setsid()
-            print(os.getpid(), flush=True)  # Only after `setsid` is there a process group with this id to kill.
+            _answer("forked", os.getpid())  # Only after `setsid` is there a process group with this id to kill.
             run_pytest(arguments, output, folder)
         _, status = os.waitpid(pid, 0)
-        print(os.waitstatus_to_exitcode(status), flush=True)
+        _answer("ended", os.waitstatus_to_exitcode(status))
+
+
+def _answer(kind: str, number: int) -> None:
+    sys.stdout.flush()  # Otherwise a fork would inherit earlier output, and add it to that of the tests.
+    os.write(sys.stdout.fileno(), f"<{kind} {number}>\n".encode())
 
 
 def run_pytest(arguments: list[str], output: str, folder: str) -> NoReturn:
