@@ -21,6 +21,7 @@ import pytest
 from tests.missing_tools import require_test_tools, stop_for_lack_of
 
 try:
+    from consensus_lab.grading.originals import AS_SHIPPED
     from consensus_lab.kernel.message import defaults_of
     from consensus_lab.kernel.notation import without_defaults
     from consensus_lab.sim.trace_files import Filing, filing
@@ -42,6 +43,7 @@ SETTINGS = Path(tempfile.gettempdir(), f"consensus-lab-settings-{uuid.uuid4().he
 os.environ["WIN_PD_OVERRIDE_LOCAL_APPDATA" if os.name == "nt" else "XDG_CONFIG_HOME"] = str(SETTINGS)
 
 REPO = Path(__file__).resolve().parents[1]
+os.environ[AS_SHIPPED] = str(REPO / "lessons")  # Somebody may have answered there, which must not affect any test.
 NUMBERED = ("3.11", "3.12", "3.13", "3.14")
 VERSIONS = (*NUMBERED, "newest")
 NEWEST = "CONSENSUS_LAB_NEWEST_PYTHON"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable
 from pathlib import Path
 
 import click
@@ -19,7 +20,9 @@ from consensus_lab.grading.authoring.kits import (
     wheel,
 )
 from consensus_lab.grading.grade import GraderFailed, try_tests
-from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.handing_out import notes_on
+from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.grading.lessons import lessons as built_in_lessons
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.whole_files import write_whole
@@ -72,6 +75,13 @@ def gradescope(lesson: str, file: str | None, tests: Path | None, whole_path: bo
     with writing(target):
         write_whole(target, kit)
     click.echo(f"{target} grades {name}. Upload it to Gradescope, and choose Ubuntu 22.04 or newer as the base image.")
+    print_notes(assignment.lessons if assignment else [chosen_lesson])
+
+
+def print_notes(handed_out: Iterable[Lesson]) -> None:
+    """Say which of the teacher's changes in lessons/ the kit has, and which it lacks."""
+    for note in notes_on(dict.fromkeys(handed_out)):
+        click.echo(note, err=True)
 
 
 def target_of(first: str, second: str | None, name: str, kind: click.Path, assignment: Assignment | None) -> Path:
@@ -117,6 +127,8 @@ def github(lesson: str, folder: str | None, package: str | None, whole_path: boo
             name = chosen_lesson.name
             github_repository(chosen_lesson, target, package)
     click.echo(f"{target} is the starter repository for {name}. Make it a template repository on GitHub.")
+    assigned = assignment.lessons if assignment else [chosen_lesson]
+    print_notes(assigned if package else [*built_in_lessons(), *assigned])  # Its wheel has the whole course.
 
 
 def instructions_for(assignment: Assignment) -> str:
@@ -136,8 +148,10 @@ def package(folder: Path, lessons: tuple[str, ...]) -> None:
 
     The wheel contains all of the course's lessons, plus any LESSONS of your own that you name.
     """
-    wheel_bytes = wheel(*map(find_lesson, lessons))
+    own_lessons = [find_lesson(name) for name in lessons]
+    wheel_bytes = wheel(*own_lessons)
     with writing(folder):
         folder.mkdir(parents=True, exist_ok=True)
         write_whole(folder / WHEEL, wheel_bytes)
     click.echo(f"{folder / WHEEL} contains no solutions. Students install it with: python -m pip install {WHEEL}")
+    print_notes([*built_in_lessons(), *own_lessons])

@@ -511,7 +511,6 @@ def reset(lesson: str, named: str, yes: bool) -> None:
         raise BadInput(f"all stages of {book.lesson.name} test the same file, so only the whole file can be reset")
     what = tr("{name} in {exercise}", name=only.name, exercise=book.exercise) if only else f"{book.exercise}"
     require_started(book)
-    book.require_copy()
     if not yes and not user_agrees(tr("Restore {what} to its original state?", what=what)):
         fail(tr("{exercise} was not changed", exercise=book.exercise))
     backup = book.reset(only)

@@ -10,13 +10,17 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import group_with_examples
+from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.authoring.adopting import adopt
 from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson, incomplete
+from consensus_lab.grading.grade import GraderFailed
+from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in
+from consensus_lab.grading.originals import original_file
 from consensus_lab.grading.projects.project_check import check_project
-from consensus_lab.grading.workbook import writing
+from consensus_lab.grading.workbook import relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
@@ -74,7 +78,36 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
     for line in report_lines(report, only):
         click.echo(line)
     are_steps_good = _check_steps(lesson, steps)
+    for note in notes_on([lesson]):
+        click.echo(note, err=True)
     sys.exit(ExitCode.SUCCESS if report.is_good and are_steps_good else ExitCode.FAILED)
+
+
+@command.subcommand("Make your changes to a template part of the course.", "lesson adopt lessons/03_paxos")
+@click.argument("folders", metavar="FOLDER...", nargs=-1, required=True)
+@exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
+def adopt_command(folders: tuple[str, ...]) -> None:
+    """Make the exercise.py in each FOLDER of lessons/ the file that your students start from.
+
+    Until you do, a change to its code counts as an answer, so kits and the site leave it out. The file is graded
+    first, and is refused if it has an answer. It is then copied to lessons/.originals/, where students' answers can't
+    overwrite it.
+    """
+    for name in folders:
+        folder = _folder_named(name)
+        adopt(folder)
+        original = relative_to_cwd(original_file(folder.absolute()))
+        click.echo(f"Students now start from your {folder / 'exercise.py'}. Commit or hand out {original} with it.")
+        if Lesson(folder).is_project:
+            click.echo("It earns no points, but no test can tell starting code from your own attempt, so check it.")
+
+
+def _folder_named(name: str) -> Path:
+    """The folder of a lesson that is named by that folder, by its exercise.py or by its name. Raises BadInput."""
+    path = Path(os.path.abspath(name))
+    if os.path.isfile(path):
+        return relative_to_cwd(path.parent)
+    return relative_to_cwd(path if lesson_in(path) else find_lesson(name).folder)
 
 
 def _check_steps(lesson: Lesson, steps: list[Step]) -> bool:

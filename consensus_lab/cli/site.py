@@ -36,6 +36,8 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     a network connection. Node.js is optional, and gives the editor colors and completion.
     """
     # These imports are delayed, because building the site imports all commands to list them.
+    from consensus_lab.grading.handing_out import notes_on
+    from consensus_lab.grading.lessons import lessons as built_in_lessons
     from consensus_lab.site.build import require_tools
     from consensus_lab.site.handouts import own_lessons
     from consensus_lab.site.publishing.contents import Addresses, Contents
@@ -46,6 +48,8 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     folders = tuple(lesson.folder for lesson in own_lessons(map(Path, lessons)))
     contents = Contents(addresses=Addresses(repository=known_address()), lessons=folders)
     require_tools(contents.sources)
+    for note in notes_on(built_in_lessons()):
+        click.echo(note, err=True)
     language_path = "" if wanted() == ENGLISH else f"{wanted()}/"
 
     with SiteServer(port) as server, suppress(KeyboardInterrupt):

@@ -37,6 +37,8 @@ DOCSTRING = re.compile(r"[ \t]+[rR]?(?P<quotes>\"{3}|'{3})")
 QUESTION = re.compile(r"""raise NotImplementedError\((?:\s*f?"[^"\n]*"|\s*f?'[^'\n]*')*,?\s*\)""")
 """The statement that stands in for a missing rule."""
 ASSIGNMENT = re.compile(r"[\w, ]+(?::[^=\n]+)?=")
+ANY_IMPORT = re.compile(r"(?:^|[:;])[ \t]*(?:from +(?P<one>[\w.]+) +import\b|import +(?P<several>[\w., ]+))", re.M)
+"""Matches an import at any depth, since a rule may import a module only when it is called."""
 CULPRIT = re.compile(r"(?:cannot import name|No module named) '([\w.]+)'|(\w+)\.py, line ")
 """Finds what an import has failed on: a missing name, a missing module, or a module of the student's."""
 
@@ -72,6 +74,14 @@ class Block:
 def lines_of(text: str) -> list[str]:
     """The lines of a text with their ends. Unlike `str.splitlines`, this splits only where Python does."""
     return io.StringIO(text, newline="").readlines()
+
+
+def imported_names(code: str) -> set[str]:
+    """The top-level modules that some code imports, such as "os" for ``import os.path as paths``."""
+    names = set()
+    for match in ANY_IMPORT.finditer(code):
+        names.update(re.findall(r"(?:^|,) *(\w+)", match["one"] or match["several"]))
+    return names
 
 
 def with_plain_line_ends(text: str) -> str:

@@ -3,7 +3,8 @@
 A lesson is a folder NN_name with README.md, exercise.py, test_exercise.py, hints.md, conftest.py and solution.py.
 Everything else is read from these files. Each class of exercise.py is an exercise. Its first method is the one that the
 student must write, which is called its rule. So is any further method that raises NotImplementedError. A student's own
-copy of a lesson is a `grading.workbook.Workbook`.
+copy of a lesson is a `grading.workbook.Workbook`. Because a student may also answer in the lesson's own exercise.py,
+read that file only through its `Lesson`: see `grading.originals`.
 
 A project is a lesson whose exercises are stages, which are read from its tests: see `grading.projects`.
 """
@@ -25,8 +26,8 @@ from types import ModuleType
 from typing import NamedTuple
 
 import consensus_lab
-from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
-from consensus_lab.grading.outlines import Outline, outlines_in, without_answers
+from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, imported_names, parse, solution_in
+from consensus_lab.grading.originals import has_other_exercises, is_only_reworded, is_taken_as_shipped, original_file
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput
@@ -61,6 +62,7 @@ SECRET = re.compile(r"(solution|wrong_answers)(_\w+)?\.|equivalent\.")
 STAGE = re.compile(r"^@(\w+\.)*stage\b", re.MULTILINE)  # the decorator of a project's stage
 NAMED = re.compile(r"\bLesson (\d\d_\w+)")  # the line that names a file's lesson, as in "Lesson 03_paxos"
 DEFINED = re.compile(r"^(?:class|def) (\w+)", re.MULTILINE)  # the name of a top-level class or function
+NAMED_MODULE = re.compile(r"\b\w+\.py(?=:\w|[\"'])")  # a file that is used by its name, as in "pair.py:cast"
 IMPORTED = re.compile(r"^(?:from|import) consensus_lab\.(\w+(?:\.| import )\w+)", re.MULTILINE)
 """Matches the first two parts of an import from this package, such as "protocols.paxos" or "protocols import paxos"."""
 EARLIER_TITLES = {"23_own_zookeeper": "# your own zookeeper"}
@@ -131,8 +133,30 @@ class Lesson:
     @property
     def modules(self) -> tuple[str, ...]:
         """The names of the other Python files, such as those of a protocol that the lesson brings with it."""
+        if self.original is None:
+            return self._other_python_files
+        # A student who answers in this folder may keep modules here, too.
+        return self.modules_used_by("exercise.py", "test_exercise.py", "conftest.py")
+
+    @property
+    def _other_python_files(self) -> tuple[str, ...]:
         names = (path.name for path in sorted(self.folder.glob("*.py")))
         return tuple(name for name in names if name not in FILES and not is_secret(name))
+
+    def modules_used_by(self, *files: str) -> tuple[str, ...]:
+        """The other Python files that these files or the steps use, directly or through each other."""
+        candidates = self._other_python_files
+        if not candidates:
+            return ()
+        used: set[str] = set()
+        waiting = [name for name in (*files, *self.step_files) if (self.folder / name).is_file()]
+        while waiting:
+            text = self.read(waiting.pop())
+            named = {f"{module}.py" for module in imported_names(text)} | set(NAMED_MODULE.findall(text))
+            newly_used = named.intersection(candidates) - used
+            used |= newly_used
+            waiting += newly_used
+        return tuple(sorted(used))
 
     @property
     def secrets(self) -> tuple[Path, ...]:
@@ -223,46 +247,80 @@ class Lesson:
         return translation if (self.folder / translation).is_file() else file
 
     def read(self, file: str) -> str:
-        """The text of a file. A student's answers in exercise.py are left out. Raises BadInput if it is not text."""
-        blank = self._blank_for_edited_template() if file == "exercise.py" else ""
-        return blank or read_text(self.folder / file)
+        """The text of a file, which for exercise.py is the `template`. Raises BadInput if it is not text."""
+        return read_text(self._shipped(file))
 
     def shipped_bytes(self, file: str) -> bytes:
         """Like `read`, but with the file's own encoding and line ends."""
-        blank = self._blank_for_edited_template() if file == "exercise.py" else ""
-        return blank.encode() or (self.folder / file).read_bytes()
+        return self._shipped(file).read_bytes()
+
+    def _shipped(self, file: str) -> Path:
+        return self.template if file == "exercise.py" else self.folder / file
 
     def load_blanks(self) -> ModuleType:
         """Import exercise.py without a student's answers. Raises BadInput."""
-        template = self.folder / "exercise.py"
-        blank = self._blank_for_edited_template()
-        return MODULES.run_text(blank, template, self.folder) if blank else load_module(template)
+        if self.is_changed:
+            return MODULES.run_text(self.read("exercise.py"), self.template, self.folder)
+        return load_module(self.folder / "exercise.py")
+
+    # -- exercise.py and its original ----------------------------------------------------------------------------------
 
     @property
-    def outline(self) -> Outline | None:
-        """What we know about the template of a built-in lesson without reading it."""
-        return None if self.own else outlines_in(self.folder.parent).get(self.name)
+    def template(self) -> Path:
+        """The file that students start from: exercise.py, or its original if it may have answers."""
+        file = self.folder / "exercise.py"
+        original = self.original
+        if original is None:
+            return file
+        text = _text_or_nothing(file)
+        original_text = read_text(original)
+        if is_taken_as_shipped(self.folder):
+            return file if text == original_text else original
+        return file if is_only_reworded(text, original_text) else original
 
-    def _blank_for_edited_template(self) -> str:
-        """If a student has written in the lesson's own exercise.py, the text to use in its place. Otherwise empty."""
-        outline = self.outline
-        if outline is None:
-            return ""
-        try:
-            text = read_text(self.folder / "exercise.py", "replace")
-        except BadInput:
-            text = ""  # Whoever grades this file says why it cannot be read.
-        if outline.is_untouched(text) or self._has_exercise_beyond(outline):
-            return ""
-        return without_answers(text, outline)
+    @property
+    def original(self) -> Path | None:
+        """The original of exercise.py. None if there is none, or if the lesson now has other exercises."""
+        original = original_file(self.folder)
+        if self.own or not os.path.isfile(original):
+            return None
+        text = _text_or_nothing(self.folder / "exercise.py")
+        original_text = read_text(original)
+        if text == original_text or self.is_project:  # A project's stages are not in this file.
+            return original
+        tests = _text_or_nothing(self.folder / "test_exercise.py")
+        return None if has_other_exercises(text, original_text, tests) else original
 
-    def _has_exercise_beyond(self, outline: Outline) -> bool:
-        """Whether a teacher has added an exercise with its tests and its solution, so that the outline is outdated."""
-        if self.is_project or not (self.folder / SOLUTIONS).is_file():
-            return False
-        further_classes = set(DEFINED.findall(self.read(SOLUTIONS))) - {each.name for each in outline.classes}
-        test_classes = DEFINED.findall(self.read("test_exercise.py"))
-        return any(f"Test{name}" in test_classes for name in further_classes)
+    @property
+    def is_changed(self) -> bool:
+        """Whether exercise.py differs from its original in any way."""
+        original = self.original
+        return original is not None and _text_or_nothing(self.folder / "exercise.py") != read_text(original)
+
+    @property
+    def lacks_original(self) -> bool:
+        """Whether a teacher has added this lesson or one of its exercises to the course, and not adopted it yet."""
+        return not self.own and os.path.isdir(original_file(self.folder).parent) and self.original is None
+
+    @property
+    def may_have_answers(self) -> bool:
+        """Whether the template itself has a written rule. A project's starting code can't be told from an answer."""
+        if self.is_project:
+            return True
+        classes = [node for node in self.parsed("exercise.py").body if isinstance(node, ast.ClassDef)]
+        rules = [methods[0] for methods in map(_methods_of, classes) if methods]
+        # A student may have left the question below a rule that returns.
+        has_return = any(isinstance(statement, ast.Return) for rule in rules for statement in rule.body)
+        return has_return or not all(map(_is_unwritten, rules))
+
+    @property
+    def blanks(self) -> tuple[str, ...]:
+        """The texts that an untouched copy may have: the template, and the original from before it was reworded."""
+        template = self.read("exercise.py")
+        original = self.original
+        return tuple(dict.fromkeys([template, read_text(original) if original else template]))
+
+    # -- what the files say --------------------------------------------------------------------------------------------
 
     def parsed(self, file: str) -> ast.Module:
         """The syntax tree of one of the lesson's Python files. Raises BadInput with the line of a syntax error."""
@@ -367,6 +425,13 @@ class Lesson:
         code_lines = self.read(SOLUTIONS).splitlines()[docstring_end:]
         reasons = docstring.partition("\n\n")[2]
         return Solution(in_paragraphs(reasons), "\n".join(code_lines).strip("\n"))
+
+
+def _text_or_nothing(file: Path) -> str:
+    try:
+        return read_text(file)
+    except BadInput:
+        return ""  # Whoever grades the file says why it cannot be read.
 
 
 _parsed_tests = lru_cache(maxsize=1)(parse)
@@ -605,7 +670,7 @@ def _similarity(text: str, shipped: str) -> _Similarity:
 
 def template_of(lesson: Lesson) -> str:
     """The text of a lesson's exercise.py for a rough comparison, in which undecodable bytes do no harm."""
-    return lesson.read("exercise.py") if lesson.outline else read_text(lesson.folder / "exercise.py", "replace")
+    return read_text(lesson.template, "replace")
 
 
 def _imports_in(text: str) -> set[str]:

@@ -3,30 +3,19 @@
 from __future__ import annotations
 
 import os
-import re
 import sys
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
+from consensus_lab.grading.exercise_text import imported_names
 from consensus_lab.grading.lessons import FILES, is_secret
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
 
-IMPORT = re.compile(r"(?:^|[:;])[ \t]*(?:from +(?P<one>[\w.]+) +import\b|import +(?P<several>[\w., ]+))", re.MULTILINE)
-"""Matches an import at any depth, since a rule may import a module only when it is called."""
-
-
-def imported_names(code: str) -> set[str]:
-    """The top-level modules that some code imports, such as "os" for ``import os.path as paths``."""
-    names = set()
-    for match in IMPORT.finditer(code):
-        names.update(re.findall(r"(?:^|,) *(\w+)", match["one"] or match["several"]))
-    return names
-
 
 def outside_modules(code: str) -> set[str]:
-    """Those of them that come neither with Python nor with the course."""
+    """The modules that some code imports, and that come neither with Python nor with the course."""
     return imported_names(code) - {*sys.stdlib_module_names, "consensus_lab"}
 
 

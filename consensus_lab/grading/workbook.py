@@ -30,6 +30,7 @@ from consensus_lab.grading.exercise_text import (
 )
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lessons import DEFINED, PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
+from consensus_lab.grading.originals import is_only_reworded, is_taken_as_shipped, original_file
 from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.grading.projects.used_files import companions, handed_in_as, own_modules, used_files
 from consensus_lab.language.bad_input import BadInput
@@ -55,8 +56,8 @@ BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
 NEVER_CHANGED = (
-    "{file} is where the lesson itself lives, so no command changes it. To go on in a copy, run: consensus-lab learn "
-    "start {name}"
+    "{file} is where the lesson itself lives, so only a reset changes it. To go on in a copy, run: consensus-lab "
+    "learn start {name}"
 )
 StoredVerdict = Literal["passed", "failed", "untested"]
 
@@ -69,6 +70,12 @@ class Workbook:
     exercise: Path  # the student's file, usually exercise.py
     original: Workbook | None = None  # if this is only a copy that Python can load: see `runnable`
 
+    @classmethod
+    def as_installed(cls, lesson: Lesson) -> Workbook:
+        """The lesson's own exercise.py. If that is changed but cannot be work, as in a wheel, this is its original."""
+        book = cls(lesson, lesson.folder / "exercise.py")
+        return book if book.started else cls(lesson, lesson.template)
+
     @property
     def started(self) -> bool:
         """Whether this is a student's file, and not the lesson as it is shipped."""
@@ -77,7 +84,8 @@ class Workbook:
     @property
     def _is_installed_file(self) -> bool:
         # `lesson.own` is true if the lesson is the user's own folder, and not an installed one.
-        return not self.lesson.own and self.exercise.resolve() == (self.lesson.folder / "exercise.py").resolve()
+        installed = (self.lesson.folder / "exercise.py", original_file(self.lesson.folder))
+        return not self.lesson.own and self.exercise.resolve() in map(Path.resolve, installed)
 
     @property
     def _repository(self) -> Path | None:
@@ -90,18 +98,31 @@ class Workbook:
 
     @property
     def is_template(self) -> bool:
-        """Whether this is the lesson's own exercise.py. A student may edit that file, but our commands never do."""
+        """Whether this is the lesson's own exercise.py. A student may edit that file, but we only reset it."""
         return self._is_installed_file or self._repository is not None
 
     @property
     def is_edited_template(self) -> bool:
-        """Whether this is lessons/NAME/exercise.py in a repository, and somebody has changed it."""
-        if self._repository is None:
+        """Whether this is lessons/NAME/exercise.py in a repository, and somebody has changed more than its wording."""
+        if self._repository is None or is_taken_as_shipped(self.exercise.resolve().parent):
             return False
+        source = self._source
         try:
-            return read_text(self.exercise).strip() != self.lesson.read("exercise.py").strip()
+            if source.lacks_original and source.folder.resolve() == self.exercise.resolve().parent:
+                return source.may_have_answers
+            return not is_only_reworded(read_text(self.exercise), source.read("exercise.py"))
         except BadInput:
             return os.path.isfile(self.exercise)  # Whoever opens the file says why it cannot be read.
+
+    @property
+    def _source(self) -> Lesson:
+        """The lesson that this file began as. A repository has originals of its own, which a teacher may have changed.
+
+        Those of 0.11.0 and earlier have none, so we use the installed ones.
+        """
+        folder = self.exercise.resolve().parent
+        has_originals = self._repository is not None and os.path.isdir(original_file(folder).parent)
+        return Lesson(folder) if has_originals else self.lesson
 
     def require_copy(self) -> None:
         """Raise BadInput if this file is a template, which we must not change."""
@@ -475,26 +496,30 @@ class Workbook:
 
         A file that is missing is written anew. A project is always restored as a whole.
         """
-        original = self.lesson.folder / "exercise.py"
         if self.lesson.is_project:
             only = None
-        self.require_copy()
-        if self.exercise.resolve() == original.resolve():
+        source = self._source
+        is_only_copy = source.original is None and self.exercise.resolve() == source.template.resolve()
+        if is_only_copy:
             raise BadInput(f"{self.exercise} is the only copy of this lesson here, so it cannot be restored")
-        shipped = self.lesson.read("exercise.py")
+        if self.is_template and self._repository is None:
+            self.require_copy()  # It is inside an installed package.
         if self.exercise.is_file():
             backup = self.back_up(self.exercise)
-            # The current file may have exercises that the student's old handout lacks. This updates the handout.
-            self.add_absent()
+            if not self.is_template:
+                # The current file may have exercises that the student's old handout lacks. This updates the handout.
+                self.add_absent()
         else:
             only = None  # The file is missing, so all of it is written anew.
             backup = self.exercise  # There is nothing to back up.
-        with writing(self.exercise):
-            write_whole(self.exercise, shipped if only is None else self._with_shipped([only]))
+        restored = source.shipped_bytes("exercise.py") if only is None else self._with_shipped([only])
+        # The results are erased first, because a template that is blank again keeps its progress in another place.
         if only is None:
-            self.remember(**self.blank)  # This erases all stored results.
+            self.remember(**self.blank)
         else:
             self.remember(passed=sorted(self.once_passed - {only.name}))
+        with writing(self.exercise):
+            write_whole(self.exercise, restored)
         return backup
 
     def add_absent(self) -> tuple[Exercise, ...]:
@@ -521,7 +546,7 @@ class Workbook:
         """The student's file with these exercises reset to their originals. All other bytes stay as they are."""
         text = self.text
         for exercise in exercises:
-            text = with_exercise_of(text, self.lesson.read("exercise.py"), exercise.name)
+            text = with_exercise_of(text, self._source.read("exercise.py"), exercise.name)
         return self._encoded(text)
 
     @property

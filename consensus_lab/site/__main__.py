@@ -8,6 +8,8 @@ from functools import partial
 from pathlib import Path
 
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.handing_out import notes_on
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.build import build
 from consensus_lab.site.handouts import own_lessons
@@ -36,7 +38,7 @@ def main(arguments: list[str]) -> int:
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
-    for sentence in missing_parts:
+    for sentence in (*missing_parts, *notes_on(lessons())):
         print(f"Note: {sentence}", file=sys.stderr)
     return ExitCode.BAD_INPUT if missing_parts and parsed.whole else ExitCode.SUCCESS  # --whole demands every part
 

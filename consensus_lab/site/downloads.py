@@ -50,7 +50,7 @@ ENGINES = {
         board.svg.still_table
         check.engine.numpy_search check.engine.hash_tables check.engine.parallel
         check.lint.targets check.lint.trial check.lint.second_interpreter
-        grading.authoring grading.projects.project_check
+        grading.authoring grading.handing_out grading.projects.project_check
     """,
 }
 """The modules and packages of each role, below `consensus_lab`. Whatever no entry covers is left out."""

@@ -251,15 +251,16 @@ def is_unwritten(text: str, lesson: Lesson, exercise: str) -> bool:
     without_question = QUESTION.sub("", body.method)
     if not lesson.own and is_released_blank(exercise, without_question):
         return True
-    if lesson.outline and lesson.outline.has_untouched_class(text, exercise):
-        return True  # The lesson's own blank may have been overwritten, so it can't be used for the comparison.
-    blank = body_of(lesson.read("exercise.py"), exercise)
-    if blank is None or "raise NotImplementedError" not in body.method:
+    if "raise NotImplementedError" not in body.method:
         return False
     # A student's copy of a teacher's lesson has no other blanks than those that we first saw, which may have had work.
     if lesson.own and not (lesson.folder / SOLUTIONS).is_file() and not _only_asks(body.method):
         return False
-    return without_question == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent))
+    for template in lesson.blanks:
+        blank = body_of(template, exercise)
+        if blank and without_question == QUESTION.sub("", reindented(blank.method, blank.indent, body.indent)):
+            return True
+    return False
 
 
 def _only_asks(method: str) -> bool:

@@ -110,7 +110,7 @@ def workbook_of(lesson: Lesson, tell: Tell = _silent, folders: Folders | None = 
     folders = folders or Folders.of_user()
     book = folders.find(lesson)
     if book is None:
-        return Workbook(lesson, lesson.folder / ANSWERS)
+        return Workbook.as_installed(lesson)
     notice = folders.notice_of(book)
     if notice:
         tell(notice)

@@ -17,6 +17,10 @@ from consensus_lab.steps.methods import is_as_given, is_unwritten, method_in
 def is_untouched(book: Workbook) -> bool:
     """Whether a file has no answer of the student's. Raises BadInput."""
     lesson = book.lesson
+    if book.is_template and not book.is_edited_template:
+        return True
+    if book.is_template and lesson.lacks_original:
+        return False  # It has a written rule, and no blank to compare it with.
     if lesson.own and not (lesson.folder / SOLUTIONS).is_file():
         return False  # The student's file is the only copy of this lesson, so there is no blank to compare it with.
     return not has_work(read_text(book.exercise), lesson, steps_or_none(lesson))
@@ -38,9 +42,7 @@ def steps_or_none(lesson: Lesson) -> Sequence[Step]:
 
 
 def has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
-    if text.strip() == lesson.read("exercise.py").strip():
-        return False
-    if lesson.outline and lesson.outline.is_untouched(text):  # The lesson's own template may have been overwritten.
+    if not lesson.lacks_original and any(text.strip() == blank.strip() for blank in lesson.blanks):
         return False
     # An answer may also stand under another name, or come from a module beside the file.
     has_no_class = not any(class_block(text, exercise.name) for exercise in lesson.exercises)
@@ -49,11 +51,12 @@ def has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
 
 def answered(text: str, lesson: Lesson, steps: Sequence[Step]) -> list[str]:
     """The exercises that have something other than their blank, or the faulty rule with which their step begins."""
-    blank = lesson.read("exercise.py")
+    blanks = () if lesson.lacks_original else lesson.blanks  # Without an original, the template may have answers.
     names = []
     for exercise in lesson.exercises:
         name = exercise.name
-        is_blank = method_in(text, name) == method_in(blank, name) or is_unwritten(text, lesson, name)
+        is_as_shipped = any(method_in(text, name) == method_in(blank, name) for blank in blanks)
+        is_blank = is_as_shipped or is_unwritten(text, lesson, name)
         if not is_blank and not any(is_as_given(text, lesson, step) for step in steps if step.exercise == name):
             names.append(name)
     return names

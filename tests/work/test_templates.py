@@ -1,9 +1,8 @@
-"""Answers that a student writes into lessons/NAME/exercise.py count, and no command writes there."""
+"""Answers that a student writes into lessons/NAME/exercise.py count, and only a reset writes there."""
 
 import io
 import json
 import os
-import shutil
 import zipfile
 from pathlib import Path
 
@@ -21,7 +20,7 @@ from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.opening import open_workbook
 from tests.cli.test_commands import invoke
-from tests.conftest import REPO
+from tests.shipped_lessons import copy_lessons
 from tests.work.students import answer, contents
 
 NAME = "03_paxos"
@@ -32,7 +31,7 @@ COPY = Path(NAME, "exercise.py")
 @pytest.fixture(autouse=True, params=["make", "wheel"])
 def clone(request, elsewhere, tmp_path, monkeypatch):
     """After `make`, the clone's templates are the only ones. A wheel has its own."""
-    shutil.copytree(REPO / "lessons", "lessons", ignore=shutil.ignore_patterns("__pycache__", "wrong_answers_*"))
+    copy_lessons(Path("lessons"))
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
     monkeypatch.setenv("USERPROFILE", str(tmp_path / "home"))
     if request.param == "make":
@@ -73,13 +72,55 @@ def test_answers_in_a_template_are_graded_listed_and_packed_even_beside_a_syntax
     assert {file: data for file, data in contents(Path("lessons")).items() if file.suffix != ".pyc"} == before
 
 
-@pytest.mark.parametrize("words", [["reset", "paxos", "--yes"], ["start", "paxos", str(TEMPLATE.parent), "--force"]])
-def test_no_command_changes_a_template(words):
+def test_starting_never_overwrites_a_template():
     write_in_template("VotingAcceptor")
     before = contents(Path("lessons"))
-    refused = invoke("learn", *words)
+    refused = invoke("learn", "start", "paxos", str(TEMPLATE.parent), "--force")
     assert (refused.exit_code, "where the lesson itself lives" in refused.output) == (2, True)
     assert contents(Path("lessons")) == before
+
+
+def test_a_reset_restores_one_exercise_or_all_of_a_template_and_keeps_a_backup():
+    blank = TEMPLATE.read_bytes()
+    write_in_template("VotingAcceptor")
+    with_one_answer = TEMPLATE.read_bytes()
+    write_in_template("CountingLearner")
+    with_two_answers = TEMPLATE.read_bytes()
+    assert invoke("learn", "reset", "paxos", "CountingLearner", "--yes").exit_code == 0
+    assert TEMPLATE.read_bytes() == with_one_answer
+    assert invoke("learn", "reset", str(TEMPLATE.parent), "--yes").exit_code == 0
+    assert TEMPLATE.read_bytes() == blank
+    backups = Path(".consensus-lab", NAME, "backups")
+    assert set(contents(backups).values()) == {with_one_answer, with_two_answers}
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 2
+
+
+def test_a_project_gets_its_starting_code_back():
+    project = Path("lessons", "20_commit", "exercise.py")
+    starting_code = project.read_bytes()
+    project.write_text(find_lesson("commit").read("solution.py"), "utf-8")
+    assert invoke("learn", "start", "commit", "fresh", "--force").exit_code == 0
+    assert invoke("learn", "reset", str(project.parent), "--yes").exit_code == 0
+    assert Path("fresh", "exercise.py").read_bytes() == project.read_bytes() == starting_code
+
+
+@pytest.mark.parametrize("name", [NAME, "20_commit"])
+def test_a_students_module_beside_a_template_is_packed(name):
+    template = Path("lessons", name, "exercise.py")
+    template.write_text(find_lesson(name).read("solution.py") + "import helpers\n", "utf-8")
+    template.with_name("helpers.py").write_text("MAJORITY = 2\n", "utf-8")
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 0
+    with zipfile.ZipFile("Ada-consensus-lab.zip") as pack:
+        modules = {file for file in pack.namelist() if file.endswith(".py")}
+    assert modules == {f"{name}/exercise.py", f"{name}/helpers.py"}
+
+
+def test_a_change_of_wording_is_no_answer():
+    question = "        raise NotImplementedError"
+    TEMPLATE.write_text(TEMPLATE.read_text("utf-8").replace(question, f"        # See slide 12.\n{question}"), "utf-8")
+    assert output_of("learn", "list").count("not started here") == len(lessons())
+    assert "taken along" not in output_of("learn", "start", "paxos")
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 2
 
 
 @pytest.mark.parametrize("place", [".", "lessons", f"lessons/{NAME}"])
@@ -175,11 +216,11 @@ def test_a_named_template_says_that_other_answers_were_not_used():
 
 
 @pytest.mark.long
-def test_a_class_that_is_missing_from_a_template_gets_no_command_that_would_be_refused():
+def test_a_class_that_is_missing_from_a_template_is_put_back_by_the_advised_command():
     TEMPLATE.write_text(TEMPLATE.read_text("utf-8").replace("class VotingAcceptor", "class Voting"), "utf-8")
-    graded = output_of("grade", str(TEMPLATE.parent), "3")
-    assert "has no class VotingAcceptor" in graded
-    assert "learn reset" not in graded
+    advice = output_of("grade", str(TEMPLATE.parent), "3").partition("consensus-lab learn reset ")[2]
+    assert invoke("learn", "reset", *advice.split()[:2], "--yes").exit_code == 0
+    assert "class VotingAcceptor" in TEMPLATE.read_text("utf-8")
 
 
 def test_a_kit_has_none_of_the_answers_that_its_teacher_has_tried(tmp_path):

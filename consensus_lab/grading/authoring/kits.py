@@ -19,7 +19,9 @@ from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
 
 from consensus_lab import __version__
+from consensus_lab.grading.handing_out import unused_files
 from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, is_secret, lessons
+from consensus_lab.grading.originals import original_file
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
 
@@ -200,9 +202,12 @@ def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:
         if source.is_file():
             files[f"consensus_lab/{target.as_posix()}"] = source.read_bytes()
     for lesson in course:
+        folder = Path("consensus_lab", "_lessons", lesson.name)
+        unused = unused_files(lesson)
         for source in sorted(lesson.folder.iterdir()):
-            if source.is_file() and not is_secret(source.name):
-                files[f"consensus_lab/_lessons/{lesson.name}/{source.name}"] = lesson.shipped_bytes(source.name)
+            if source.is_file() and not is_secret(source.name) and source not in unused:
+                files[(folder / source.name).as_posix()] = lesson.shipped_bytes(source.name)
+        files[original_file(folder).as_posix()] = lesson.shipped_bytes("exercise.py")
     return files
 
 

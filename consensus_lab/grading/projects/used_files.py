@@ -10,8 +10,8 @@ from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
 
-from consensus_lab.grading.lessons import PATH, Lesson, is_secret, recognized
-from consensus_lab.grading.outlines import outlines_in
+from consensus_lab.grading.lessons import FILES, PATH, Lesson, find_lesson, is_secret, recognized
+from consensus_lab.grading.originals import is_only_reworded
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
@@ -65,10 +65,11 @@ def _neighbor(parent: Path, lesson: str) -> Path:
         other = templates / lesson / "exercise.py"
     else:
         return beside
-    outline = outlines_in(templates).get(lesson)
+    in_repository = Lesson(templates / lesson)
     for file in (beside, other):
-        with suppress(BadInput):  # The file is missing or unreadable.
-            if outline is not None and not outline.is_untouched(read_text(file)):
+        with suppress(BadInput):  # The file is missing or unreadable, or its lesson is not installed.
+            blanks = (in_repository if in_repository.original else find_lesson(lesson)).blanks
+            if not any(is_only_reworded(read_text(file), blank) for blank in blanks):
                 return file
     return beside
 
@@ -85,18 +86,25 @@ def used_files(project: Lesson, exercise: Path) -> dict[str, Path]:
 
 def own_modules(project: Lesson, exercise: Path) -> list[Path]:
     """Return the student's modules: all those in a project's folder, and otherwise those that the answers import."""
+    course_files = _files_of_the_course(project)
     if not project.is_project or exercise.name != "exercise.py":
         # The other files here may be backups, or the work of other students.
-        return [file for file in imported_files(exercise) if file.name not in project.files]
+        return [file for file in imported_files(exercise) if file.name not in course_files]
     modules = []
     for file in sorted(exercise.parent.glob("*.py")):
         if not _is_regular_file(file):
             continue
-        belongs_to_course = file.name in project.files or is_secret(file.name)  # secret files, such as the solution
+        belongs_to_course = file.name in course_files or is_secret(file.name)  # secret files, such as the solution
         is_importable = file.stem.isidentifier()
         if is_importable and not belongs_to_course and not file.name.startswith("test_"):
             modules.append(file)
     return modules
+
+
+def _files_of_the_course(lesson: Lesson) -> tuple[str, ...]:
+    if lesson.lacks_original:  # A module that only its template imports may be a student's.
+        return (*FILES, *lesson.modules_used_by("test_exercise.py", "conftest.py"))
+    return lesson.files
 
 
 def companions(project: Lesson, exercise: Path) -> dict[str, Path]:

@@ -196,7 +196,7 @@ class PlainRun:
         assert book is not None
         tests = [_id_in_grader(item) for item in session.items if item.path == path and self._is_run_by_grader(item)]
         try:
-            is_untouched = book.lesson.outline is not None and book.lesson.outline.is_untouched(book.text)
+            is_untouched = book.lesson.original is not None and book.text in book.lesson.blanks
             report = grade(book, selected=tests, omitted_runs="all" if is_untouched else "unwritten")
             report = report.own_work()  # This removes the points for exercises that the library's code has solved.
         except BadInput as error:

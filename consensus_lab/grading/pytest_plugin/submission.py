@@ -109,10 +109,10 @@ class Submission:
         is_single_exercise = bool(self.orders.rules.get(name))
         if not is_single_exercise:
             return ""  # `learn reset` cannot restore any other class alone, such as one of a project.
-        if Workbook(Lesson(Path(self.orders.lesson)), self.path).is_template:
-            return ""  # No command changes a file in lessons/.
         number = list(self.orders.rules).index(name) + 1
-        command = f"consensus-lab learn reset {Path(self.orders.lesson).name} {number}"
+        book = Workbook(Lesson(Path(self.orders.lesson)), self.path)
+        # A lesson's name doesn't lead to a template that has no answers.
+        command = f"consensus-lab learn reset {book.typed if book.is_template else book.lesson.name} {number}"
         # The command has a line of its own, so that a narrow terminal does not break it.
         return f"\n  {tr('This command puts it back:')}\n  {command}"
 

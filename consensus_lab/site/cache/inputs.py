@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.grading.lessons import HOMES
+from consensus_lab.grading.originals import ORIGINALS
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.catalogue import languages
 from consensus_lab.site.publishing.contents import Contents
@@ -134,7 +135,7 @@ def input_files(contents: Contents) -> Iterator[File]:
             if not path.endswith("README.md"):  # These are the guides for contributors.
                 yield File(path, _group_in_package(path), status.st_mtime_ns, status.st_size)
 
-    for home in HOMES:
+    for home in (*HOMES, *(home / ORIGINALS for home in HOMES)):  # `_files_in` skips hidden folders.
         for path, status in _files_in(home):
             group = Group.HANDOUTS if path.endswith(".md") else Group.MATERIAL
             yield File(path, group, status.st_mtime_ns, status.st_size)

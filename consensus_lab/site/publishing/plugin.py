@@ -15,6 +15,8 @@ from mkdocs.exceptions import PluginError
 from mkdocs.livereload import LiveReloadServer
 from mkdocs.plugins import event_priority
 
+from consensus_lab.grading.handing_out import notes_on
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.site.build import expand_site, finish, in_tenths, mkdocs, require_tools
@@ -44,6 +46,8 @@ class Course:
         folder = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="consensus-lab-site-")))
         with _as_plugin_error():
             require_tools(sources)
+            for sentence in notes_on(lessons()):
+                log.info(f"Note: {sentence}")
             if _will_follow_edits():
                 # mkdocs insists on a build before it serves, but nobody will see that one. So it gets no pages.
                 config.docs_dir = str(folder)
