@@ -16,6 +16,7 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.assignments import Assignment, name_of, results_by_task, tasks_of
+from consensus_lab.work.folders import Folders
 from consensus_lab.work.written import rule_names
 
 
@@ -29,7 +30,7 @@ def grade_assignment(
         report = grade(book, assigned=exercises, **options)
         report = report if is_lenient else report.own_work()
         if book in books.values():
-            book.remember_report(report)
+            Folders.of_user().remember_grading(book, report)
         return report.with_absent_failed()
 
     reports: list[Report] = []

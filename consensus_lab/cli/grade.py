@@ -32,7 +32,8 @@ from consensus_lab.grading.runner.warm_process import early_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.opening import NOT_STARTED, all_workbooks, names_a_path, open_workbook, open_workbooks
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 """The exit code for the status of a report. Any other status is a failure.
@@ -160,6 +161,8 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
     if not options["exercise"]:
         point_out_missing_dot("grade", typed, workbook)
     only = workbook.lesson.exercise_named(options["exercise"]).name if options["exercise"] else ""
+    if not workbook.started and not own_tests and not names_a_path(typed):
+        tell(tr(NOT_STARTED, name=workbook.lesson.name))
     if options["again"] or options["debug"] or options["step"] is not None:
         exercise = only or first_failed(workbook)
         repeat_failing_case(workbook, exercise, options["debug"], options["step"], options["every"])
@@ -179,7 +182,7 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
     else:
         report = grade(workbook, start=start, coverage=options["coverage"], tests=tests, strict=is_for_credit, **limits)
     report = report if strict is False else report.own_work()  # Only --lenient gives points for calling our solution.
-    storage_error = "" if own_tests else workbook.remember_report(report)
+    storage_error = "" if own_tests else Folders.of_user().remember_grading(workbook, report)
     write_reports(report, options["reports"], None if prints_json else options["json_file"], strict)
     notes = closing_notes(report, is_for_credit, storage_error)
     report = report.strict() if strict else report

@@ -103,7 +103,9 @@ def report_lines(book: Workbook, report: Report, show_all: bool, notes: Iterable
 
 
 def title_line(book: Workbook) -> str:
-    return click.style(f"{book.lesson.title}  ", bold=True) + click.style(str(book.exercise), dim=True) + "\n"
+    """A file inside an installed package is not named, because an upgrade would replace whatever is written there."""
+    place = tr("not started here") if book.is_inside_package else str(book.exercise)
+    return click.style(f"{book.lesson.title}  ", bold=True) + click.style(place, dim=True) + "\n"
 
 
 def number_of(book: Workbook, exercise_name: str) -> int:

@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 from contextlib import suppress
+from functools import partial
 from pathlib import Path
 
 import click
@@ -43,17 +44,25 @@ from consensus_lab.steps.own_rules import own_board, own_command
 from consensus_lab.steps.path import lesson_after, path_lessons, stops
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import all_workbooks, open_workbook, open_workbooks, workbook_of
+from consensus_lab.work.folders import Folders, notice_of_changes
+from consensus_lab.work.opening import (
+    NOT_STARTED,
+    all_workbooks,
+    names_a_path,
+    open_workbook,
+    open_workbooks,
+    workbook_of,
+)
 from consensus_lab.work.progress import Count, half_written_notes
 from consensus_lab.work.reader import is_archive, opened
 from consensus_lab.work.unit_progress import progress_lines, units_of
 from consensus_lab.work.unpacking import Unpacked, unpack
-from consensus_lab.work.written import is_untouched
+from consensus_lab.work.written import answered_in, is_untouched
 
 NOT_A_SOURCE = (
     "there is no file or folder {path}. Put a name with spaces in quotes, and separate units with commas but no spaces"
 )
+NOTHING_TO_RESET = "{file} has no answers, so it was not changed. Its comments stay, since they may be a teacher's."
 OTHER_STUDENT = "{path} is the work of {student}, but your lessons' folders have that of {known}."
 
 
@@ -89,7 +98,7 @@ def command(ctx: click.Context) -> None:
     its own.
     """
     if ctx.invoked_subcommand is None:
-        work_on(workbook_of(present_workbook().lesson, tell))
+        work_on(workbook_of(present_workbook().lesson, tell, only_own=True))
 
 
 @command.subcommand("Continue a lesson.", "learn continue two-phase-commit")
@@ -101,7 +110,7 @@ def continue_command(lesson: str, returns: bool) -> None:
         books = unpack_archive(Path(lesson)).books
         work_on(next((book for book in books if not book.is_finished), books[-1]), returns=returns)
     else:
-        work_on(open_workbook(lesson, tell), returns=returns)
+        work_on(open_workbook(lesson, tell, only_own=True), returns=returns)
 
 
 def require_same_student(path: Path, student: str) -> None:
@@ -171,9 +180,10 @@ def unit_or_workbooks(name: str) -> Unit | list[Workbook]:
     by_name = {unit.name: unit for unit in listed_units()}
     by_name |= {stop.entrance.lower(): by_name[stop.unit] for stop in stops() if stop.entrance and stop.unit in by_name}
     unit = by_name.get(name.lower())
-    may_hold_archives = os.path.isdir(name) and not os.path.isfile(Path(name, "exercise.py"))
+    is_path = names_a_path(name)
+    may_hold_archives = is_path and os.path.isdir(name) and not os.path.isfile(Path(name, "exercise.py"))
     try:
-        books = open_workbooks(name, to_change=may_hold_archives)
+        books = open_workbooks(name, to_change=may_hold_archives, only_own=True)
     except BadInput as error:
         if unit is not None:
             return unit
@@ -181,7 +191,7 @@ def unit_or_workbooks(name: str) -> Unit | list[Workbook]:
         if similar and not os.path.exists(name):
             raise BadInput(f"there is no lesson or unit {name!r}; did you mean {similar[0]}?") from error
         raise
-    is_users = os.path.exists(name) or books[0].lesson not in lessons()
+    is_users = is_path or books[0].lesson not in lessons()
     return books if unit is None or is_users else unit
 
 
@@ -191,7 +201,8 @@ def present_workbook() -> Workbook:
     That is the unfinished lesson whose file was saved last. If all started lessons are finished, it is the one after
     them, and if none is started, the first lesson of the path.
     """
-    books = [workbook_of(lesson) for lesson in course()]
+    own_workbook = partial(workbook_of, only_own=True)
+    books = [own_workbook(lesson) for lesson in course()]
     started = [book for book in books if book.started]
     unfinished = [book for book in started if not book.is_finished]
     if unfinished:
@@ -199,9 +210,9 @@ def present_workbook() -> Workbook:
 
     for book in sorted(started, key=lambda book: book.exercise.stat().st_mtime, reverse=True):
         next_lesson = lesson_after(book.lesson)
-        if next_lesson and not workbook_of(next_lesson).started:
-            return workbook_of(next_lesson)
-    return next(map(workbook_of, path_lessons()), books[0])
+        if next_lesson and not own_workbook(next_lesson).started:
+            return own_workbook(next_lesson)
+    return next(map(own_workbook, path_lessons()), books[0])
 
 
 def work_on(book: Workbook, *, returns: bool = False) -> None:
@@ -346,7 +357,9 @@ def json_row(book: Workbook) -> dict[str, object]:
 def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     """Copy LESSON into FOLDER, where you will write your answers. By default, the folder is named after the lesson."""
     chosen = find_lesson(lesson)
-    book = start(chosen, folder or Path(chosen.name), force=force)
+    target = Workbook(chosen, (folder or Path(chosen.name)) / "exercise.py")
+    given_up = answered_in(target)
+    book = start(chosen, target.exercise.parent, force=force)
     if chosen.is_project:
         heading = tr("{title}: {exercises} stages\n", title=chosen.title, exercises=len(chosen.exercises))
     elif len(chosen.exercises) == 1:
@@ -360,14 +373,26 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     # `book.typed` is what the student types to name this copy of the lesson, usually its folder.
     click.echo("  " + tr("Grade   consensus-lab grade {typed}", typed=book.typed))
     click.echo("  " + tr("Ask     consensus-lab learn hint {typed}", typed=book.typed))
-    earlier = workbook_of(chosen)
-    if earlier.is_edited_template and not is_untouched(earlier) and not force:
-        folders = Folders.of_user()
-        print_lines("", folders.take_along(earlier, book))
-        folders.remember(book)
-    elif earlier.started and not earlier.exercise.samefile(book.exercise) and not is_untouched(earlier):
-        sentence = "You already have work on this lesson in {folder}. The lesson's name still leads there."
-        click.echo("\n" + tr(sentence, folder=earlier.exercise.parent))
+    if not chosen.own:  # An author starts copies for the students.
+        print_lines(*after_starting(book, len(given_up), force=force))
+
+
+def after_starting(book: Workbook, answers_before: int, *, force: bool) -> list[str]:
+    """Put a new copy on the list of files, and return what to say about earlier work on its lesson."""
+    folders = Folders.of_user()
+    if answers_before:
+        folders.known.note_reset(book, answers_before)
+    own = folders.find(book.lesson)
+    if own is not None and own.is_template and not is_untouched(own) and not force:
+        sentence = folders.take_along(own, book)
+    else:
+        sentence = notice_of_changes(book.lesson)
+    folders.remember(book)
+    earlier = folders.find_to_grade(book.lesson)
+    if earlier is not None and not earlier.exercise.samefile(book.exercise) and not is_untouched(earlier):
+        leads_there = "You already have work on this lesson in {folder}. The lesson's name still leads there."
+        sentence = tr(leads_there, folder=earlier.exercise.parent)
+    return ["", sentence] if sentence else []
 
 
 @command.subcommand("Add the exercises that are missing from your copy.", "learn add election", "learn add .")
@@ -510,11 +535,20 @@ def reset(lesson: str, named: str, yes: bool) -> None:
     if only and book.lesson.is_project:
         raise BadInput(f"all stages of {book.lesson.name} test the same file, so only the whole file can be reset")
     what = tr("{name} in {exercise}", name=only.name, exercise=book.exercise) if only else f"{book.exercise}"
+    if names_a_path(lesson) and book.is_template and not book.is_edited_template:
+        print_lines(tr(NOTHING_TO_RESET, file=book.exercise))
+        return
     require_started(book)
     if not yes and not user_agrees(tr("Restore {what} to its original state?", what=what)):
         fail(tr("{exercise} was not changed", exercise=book.exercise))
+    answers_before = len(answered_in(book))
     backup = book.reset(only)
     click.echo(tr("{what} has been restored; your version is saved as {reset}", what=what, reset=backup))
+    folders = Folders.of_user()
+    folders.known.note_reset(book, answers_before)
+    for file, names in folders.answers_elsewhere(book.lesson, book):
+        if only is None or only.name in names:
+            print_lines(tr("{file} still has an answer, which was not changed.", file=file))
 
 
 def user_agrees(question: str) -> bool:
@@ -593,7 +627,9 @@ def pack_command(lesson: str, name: str | None, every: bool, whole_path: bool, u
             raise BadInput(tr(NOT_A_SOURCE, path=source))
         require_a_name(student)
         with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
-            pack_all_lessons(all_workbooks(source, tell), student, source, assignment)
+            # Without a source, the pack itself says which files it has taken.
+            books_found = all_workbooks(source, tell) if source else all_workbooks("")
+            pack_all_lessons(books_found, student, source, assignment)
         return
     if name is None:
         raise click.UsageError("Give a LESSON and your NAME, or pack all lessons with: learn pack --all NAME")
@@ -609,6 +645,4 @@ def pack_command(lesson: str, name: str | None, every: bool, whole_path: bool, u
 def require_started(book: Workbook) -> None:
     """Raise BadInput if the lesson has no folder here."""
     if not book.started:
-        raise BadInput(
-            tr("{name} has not been started here: run 'consensus-lab learn start {name}'", name=book.lesson.name)
-        )
+        raise BadInput(tr(NOT_STARTED, name=book.lesson.name))

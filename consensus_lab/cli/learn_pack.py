@@ -15,9 +15,8 @@ from consensus_lab.cli.grade_report import indented, offer_absent_exercises, pri
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
-from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.units import units
 from consensus_lab.whole_files import write_whole
@@ -25,6 +24,7 @@ from consensus_lab.work import progress
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson
 from consensus_lab.work.loading_check import check_by_loading
 from consensus_lab.work.packs import ANSWERS, files_of, name_of_pack, pack, pack_lessons
 from consensus_lab.work.taking import take_progress
@@ -35,11 +35,9 @@ NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
 )
 CANNOT_BE_PACKED = (
-    "Your answers import {path}, but a pack can hold neither a package nor a link. Move that code into a Python file "
-    "beside exercise.py."
+    "Your answers import {path}, but a pack can hold only plain Python files from the lesson's folder. Move that code "
+    "into such a file beside exercise.py."
 )
-HAND_IN_INSTEAD = 'To hand in that file instead: consensus-lab learn pack {folder} "Your Name"'
-NEWER_WORK = "The steps have saved newer work on this lesson in {folder}. To hand that in, name that folder instead."
 
 
 def require_a_name(student: str) -> None:
@@ -58,7 +56,7 @@ def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source)
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
-        warnings = list(_warnings_on(book, packed))
+        warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book.lesson, book, Folders.of_user())]
         done = tr("; ").join(progress_lines({book.lesson.name: packed}))
     if is_untouched(book):
         click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
@@ -66,13 +64,17 @@ def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
         click.echo(tr("{file} has been packed; {done}.", file=file, done=done))
     else:
         click.echo(tr("{file} is ready to hand in; {done}.", file=file, done=done))
+    if not is_untouched(book):
+        print_lines(tr("It was taken from {file}.", file=_origin_of(book, source)))
     print_lines(*warnings, *offer_absent_exercises(book))
 
 
 def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None) -> None:
     """Pack every lesson that has answers, so that no choice of units can leave any out. Raises BadInput."""
     written = {name: book for name, book in books.items() if not is_untouched(book)}
+    folders = Folders.of_user()
     if not written:
+        print_lines(*left_out_of_course({}, folders))
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
     data = pack_lessons({name: files_of(book) for name, book in written.items()}, student)
     file = _write_pack(name_of_pack(student), data, source)
@@ -82,18 +84,28 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
         if assignment:  # The new verdicts belong in the student's folders, and in the pack for another computer.
             for name, book in written.items():
                 take_progress(book, packed[name])
+                folders.known.note_grading(book)
             _write_pack(file.name, pack_lessons({name: files_of(book) for name, book in packed.items()}, student), "")
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
         click.echo(tr("{file} has this work of yours:", file=file))
         print_lines(*indented(progress_lines(packed)))
+    origins = [tr("{name}: {title}", name=name, title=_origin_of(book, source)) for name, book in written.items()]
+    print_lines(tr("It was taken from these files:"), *indented(origins))
     # A sentence that several lessons share comes once, after the last of them.
-    print_lines(*reversed(dict.fromkeys(reversed(warnings))))
+    print_lines(*reversed(dict.fromkeys(reversed(warnings))), *left_out_of_course(written, folders))
     if assignment:
         lines = [line.replace(f"{folder}{os.sep}", "") for line in assignment_lines(assignment, reports, written)]
         print_lines("", *lines, "")
     else:
         print_lines(tr("To see your points for the units that your teacher has assigned, add --path or --unit NAMES."))
     click.echo(tr("Hand in this one file: {file}", file=file))
+
+
+def _origin_of(book: Workbook, source: str) -> str:
+    """The file of a lesson as the student knows it. One from an archive is only a hidden copy."""
+    if PRIVATE in book.exercise.parts:
+        return source
+    return str(book.exercise)
 
 
 @contextmanager
@@ -118,17 +130,9 @@ def _write_pack(name: str, data: bytes, source: str) -> Path:
 
 def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
     """Yield the reasons why the teacher's grader may give less for the `packed` copy than the student expects."""
-    for place in imports_that_cannot_travel(book.exercise):
+    for place in imports_that_cannot_travel(book.exercise, book.lesson):
         yield tr(CANNOT_BE_PACKED, path=place)
     yield from _check_by_loading(packed)
-    folders = Folders.of_user()
-    newer_copy = folders.newer_copy(book)
-    if newer_copy:
-        yield tr(NEWER_WORK, folder=newer_copy.parent)
-    for file, names in folders.answers_elsewhere(book).items():
-        if newer_copy is None or not file.samefile(newer_copy):
-            yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
-            yield tr(HAND_IN_INSTEAD, folder=shell_word(file.parent))
     # A project may build on the student's answers to earlier lessons, which belong in the pack.
     for missing in sorted(set(book.lesson.uses) - used_files(book.lesson, book.exercise).keys()):
         yield tr("It is missing your file from lesson {lesson}, which some stages need.", lesson=missing)

@@ -147,7 +147,7 @@ class LearnSession:
             self.questions = None
         name = self.exercise.name
         has_advanced = self.book.reached(self.report).get(name, 0) > self.book.reached().get(name, 0)
-        storage_error = self.book.remember_report(self.report)
+        storage_error = Folders.of_user().remember_grading(self.book, self.report)
         if grades_all and not self.book.is_finished:
             self.exercise = self.book.next  # Go to the first stage that no longer passes.
         if storage_error:
@@ -355,7 +355,9 @@ class LearnSession:
         folder = Path(os.path.normpath(self.book.exercise.parent / os.pardir / lesson.name))
         if (folder / "exercise.py").is_file():
             return Workbook(lesson, folder / "exercise.py")
-        return start(lesson, folder)
+        book = start(lesson, folder)
+        Folders.of_user().remember(book)
+        return book
 
     def _run_own_system(self) -> bool:
         """Run real servers on all of the student's lessons. Return whether the student has picked a lesson there."""

@@ -163,7 +163,7 @@ def lines_after_a_pass(book: Workbook, report: Report) -> list[str]:
     if not book.is_finished or book.stale:
         return [line.strip() for line in advice(book, report)]
     hand_in = tr('To hand in: consensus-lab learn pack --all "Your Name"')
-    packed = Folders.of_user().find(book.lesson)
+    packed = Folders.of_user().find_to_grade(book.lesson)
     if packed is not None and answers_only_in(book, packed):  # With --all, the pack would get another file.
         hand_in = tr('To hand in this file: consensus-lab learn pack {typed} "Your Name"', typed=book.typed)
     return [*survived_lines(book, report), *end_of_lesson(book, report), hand_in]

@@ -56,14 +56,16 @@ class PlainRunSummary:
     def pytest_sessionfinish(self) -> None:
         """Store what has passed and where, so that `learn list` and `learn pack` count it."""
         for tested in self._run.lessons.values():
-            report = tested.on_whole_exercises()
-            if tested.book is None or report is None or not report.results or is_blank(tested.book):
+            if tested.book is None or not tested.tests:
                 continue
-            error = tested.book.remember_report(report)
+            folders = Folders.of_user()
+            report = tested.on_whole_exercises()
+            if report is None or not report.results or is_blank(tested.book):
+                folders.known.note_grading(tested.book)  # A few of an exercise's tests may have given it points.
+                continue
+            error = folders.remember_grading(tested.book, report)
             if error:
                 self._run.notes.append(tr("Your progress was not saved: {not_kept}", not_kept=error))
-            if tested.book.is_template:
-                Folders.of_user().remember(tested.book)
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
@@ -178,7 +180,7 @@ class PlainRunSummary:
         """The student's answers to a lesson, if pytest was given a blank file."""
         if book is None or not is_blank(book):
             return None
-        work = Folders.of_user().find(book.lesson)
+        work = Folders.of_user().find_to_grade(book.lesson)
         return None if work is None or is_blank(work) else work
 
     # -- printing ------------------------------------------------------------------------------------------------------

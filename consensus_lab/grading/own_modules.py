@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import os
+import site
 import sys
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
 
 from consensus_lab.grading.exercise_text import imported_names
-from consensus_lab.grading.lessons import FILES, is_secret
+from consensus_lab.grading.lessons import FILES, Lesson, is_secret
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
 
@@ -44,18 +45,44 @@ def imported_files(main_file: Path) -> list[Path]:
     return [main_file.with_name(name) for name in texts if name != main_file.name]
 
 
-def imports_that_cannot_travel(main_file: Path) -> list[Path]:
-    """The imported packages and links beside this file. Work is carried as plain files in one folder."""
+def imports_that_cannot_travel(main_file: Path, lesson: Lesson) -> list[Path]:
+    """The student's imported packages, links, and modules in other folders. A pack has plain files in one folder."""
     places = set()
     for file in (main_file, *imported_files(main_file)):
         for name in outside_modules(_text_in(file) or ""):
-            package = main_file.with_name(name)
-            module = main_file.with_name(f"{name}.py")
-            if os.path.islink(module):
-                places.add(module)
-            elif os.path.isdir(package) and any(package.glob("*.py")):
+            beside = main_file.with_name(f"{name}.py")
+            if os.path.islink(beside):
+                places.add(beside)
+            elif package := _package_in(main_file.parent, name):
                 places.add(package)
+            elif not os.path.isfile(beside) and beside.name not in lesson.files:
+                places.update(_found_elsewhere(name, main_file, lesson)[:1])
     return sorted(places)
+
+
+def _package_in(folder: Path, name: str) -> Path | None:
+    package = folder / name
+    return package if os.path.isdir(package) and any(package.glob("*.py")) else None
+
+
+def _found_elsewhere(name: str, main_file: Path, lesson: Lesson) -> list[Path]:
+    """Where a module that is no installed library may have come from when the answer was graded.
+
+    `make` and pytest put the top of the repository on the import path, and the grader adds the lesson's folder.
+    """
+    on_the_path = [Path(folder) for folder in sys.path if os.path.isdir(folder)]
+    of_python = tuple(Path(prefix) for prefix in (sys.prefix, sys.base_prefix, site.getuserbase()))
+    libraries = [folder for folder in on_the_path if any(map(folder.is_relative_to, of_python))]
+    if any(os.path.isfile(folder / f"{name}.py") or _package_in(folder, name) for folder in libraries):
+        return []
+    places = []
+    for folder in (*main_file.absolute().parents, Path(), lesson.folder, *on_the_path):
+        module = folder / f"{name}.py"
+        if os.path.isfile(module):
+            places.append(module)
+        elif package := _package_in(folder, name):
+            places.append(package)
+    return places
 
 
 def _text_in(file: Path) -> str | None:

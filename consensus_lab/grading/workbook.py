@@ -102,6 +102,11 @@ class Workbook:
         return self._is_installed_file or self._repository is not None
 
     @property
+    def is_inside_package(self) -> bool:
+        """Whether this is a template that is no place for answers: that of an installed wheel, or an original."""
+        return self._is_installed_file and self._repository is None
+
+    @property
     def is_edited_template(self) -> bool:
         """Whether this is lessons/NAME/exercise.py in a repository, and somebody has changed more than its wording."""
         if self._repository is None or is_taken_as_shipped(self.exercise.resolve().parent):
@@ -502,8 +507,8 @@ class Workbook:
         is_only_copy = source.original is None and self.exercise.resolve() == source.template.resolve()
         if is_only_copy:
             raise BadInput(f"{self.exercise} is the only copy of this lesson here, so it cannot be restored")
-        if self.is_template and self._repository is None:
-            self.require_copy()  # It is inside an installed package.
+        if self.is_inside_package:
+            self.require_copy()
         if self.exercise.is_file():
             backup = self.back_up(self.exercise)
             if not self.is_template:

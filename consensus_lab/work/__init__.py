@@ -4,6 +4,7 @@
 - `answers` decides which of several files counts, and `written` tells written work from an untouched copy.
 - `archives`, `packs` and `exports` know the formats: any zip, the file to hand in, and the site's export.
 - `folders` finds a lesson's folder by the lesson's name, and `opening` turns a command's argument into a workbook.
+- `known_files` lists the files that were graded or worked in, `search` picks one, and `left_out` names the others.
 - `merging`, `moving_answers` and `taking` bring answers from one copy into another, and `unpacking` from an archive.
 - `ancestry` records which copies a copy was continued from.
 - `assignments` grades the main steps of some units, across their lessons.

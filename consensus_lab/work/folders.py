@@ -1,28 +1,30 @@
 """Finds a learner's work on a lesson by the lesson's name, and creates a folder for it as `learn start` does.
 
-**Written work counts before an untouched copy, and otherwise the copy in the more usual place counts,** as in
-`work.answers`. A copy that the user has named always counts.
+**If an answer has earned points on this computer and is still on disk, `learn pack --all` hands it in with all that it
+needs, or names the file that it leaves out. A file of the course that merely lies in a submitted folder earns
+nothing.**
 
-**Answers in the template, lessons/NAME/exercise.py, are work too.** They count if there are more of them than in the
-copy, or just as many and they were saved later. We never write there. A step, `learn` and `learn start` take the
-answers into the copy, and any other command that would change the file is refused.
+To keep this promise, every grading goes through `Folders.remember_grading`, which puts the file on the list in
+`work.known_files`. `work.search` picks one file for each lesson, and a pack names the rest: `answers_elsewhere` and
+`missing`. `work.reader` tells the course's files from a student's.
 
-**If two files have different answers, a command says which one it has used, and a pack which one it has left out.**
+Only a reset changes a template, lessons/NAME/exercise.py. A step, `learn` and `learn start` take its answers into a
+copy, and any other command that would change it is refused.
 """
 
 from __future__ import annotations
 
 import errno
-import glob
 import os
 import shutil
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
-from itertools import chain, count
+from itertools import count, islice
 from pathlib import Path
+from typing import TYPE_CHECKING
 from uuid import uuid4
 
-from consensus_lab.grading.lessons import DEFINED, HOMES, PATH, SOLUTIONS, Lesson, lessons, named_in
+from consensus_lab.grading.lessons import DEFINED, HOMES, PATH, SOLUTIONS, Lesson, lessons
 from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, relative_to_cwd, start, writing
 from consensus_lab.language.bad_input import BadInput
@@ -31,13 +33,20 @@ from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.methods import method_in
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.whole_files import write_whole
+from consensus_lab.work.known_files import KnownFiles
+from consensus_lab.work.search import FILE, Search, is_writable
 from consensus_lab.work.taking import take_answers, take_progress
-from consensus_lab.work.written import answered, answers_only_in, is_blank, steps_or_none
+from consensus_lab.work.written import answers_only_in, is_blank
 
-FILE = "exercise.py"
+if TYPE_CHECKING:
+    from consensus_lab.grading.reports import Report
+
 SPARE_HOME = "consensus-lab"
 """The folder in the user's home that takes the work if the working folder cannot."""
 TAKEN_ALONG = "Your answers in {template} were taken along into {copy}. Go on in that copy."
+ALSO_IN = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
+MOST_NAMED = 3
+"""How many other files a notice names. A pack names them all."""
 
 
 class LessonInPlace(Lesson):
@@ -73,10 +82,10 @@ def for_learner(lesson: Lesson) -> Lesson:
 
 
 class Folders:
-    """Finds the work on each lesson: in the working folder, in the course's repository, or where it was saved last."""
+    """Finds the work on each lesson: in the working folder, in the course's repository, or on the list of files."""
 
     def __init__(self, preferences: Preferences) -> None:
-        self._preferences = preferences
+        self.known = KnownFiles(preferences)
         self._chosen: dict[str, Path] = {}  # the files that the user has named in a command, by lesson
         self._nearby: dict[str, Path] = {}  # the files beside the lesson that the user is working on
         self._news: dict[str, str] = {}  # what `open` has done that the user has not been told yet, by lesson
@@ -105,54 +114,25 @@ class Folders:
             self._found = None
 
     def find(self, lesson: Lesson) -> Workbook | None:
-        """The learner's work on a lesson: a copy, or the template with answers in it. None if there is none yet."""
+        """The learner's own work on a lesson: a copy, or a template with answers. None if there is none yet."""
         if self._found is None:
-            return self._search(lesson)
+            return self._best(lesson, to_write=True)
         if lesson not in self._found:
-            self._found[lesson] = self._search(lesson)
+            self._found[lesson] = self._best(lesson, to_write=True)
         return self._found[lesson]
 
-    def _search(self, lesson: Lesson) -> Workbook | None:
+    def find_to_grade(self, lesson: Lesson) -> Workbook | None:
+        """The file that is graded and handed in. Unlike with `find`, it may be one that has only been graded here."""
+        return self._best(lesson, to_write=False)
+
+    def _best(self, lesson: Lesson, *, to_write: bool) -> Workbook | None:
         chosen = self._chosen.get(lesson.name)
         if chosen is not None and os.path.isfile(chosen):
             return Workbook(lesson, self._after_move(chosen))
-        copy = self._find_copy(lesson)
-        templates = self._answered_templates(lesson)
-        if not templates:
-            return copy
-        return max([copy, *templates] if copy else templates, key=_how_far)
+        return self._search(lesson).best(to_write=to_write)
 
-    def _find_copy(self, lesson: Lesson) -> Workbook | None:
-        files = self._copies(lesson)
-        if len(files) < 2:
-            return Workbook(lesson, files[0]) if files else None
-        written = (file for file in files if not is_blank(Workbook(lesson, file)))
-        writable = (file for file in files if is_writable(file))
-        return Workbook(lesson, next(chain(written, writable, files)))
-
-    def _copies(self, lesson: Lesson) -> list[Path]:
-        """The learner's copies of a lesson, beginning with the most usual place."""
-        by_path: dict[Path, Path] = {}
-        for file in map(self._after_move, filter(os.path.isfile, self._candidates(lesson))):
-            by_path.setdefault(file.resolve(), file)
-        renamed = [self._after_move(file) for file in _copies_under_other_names(lesson)]
-        if len(renamed) == 1:
-            by_path.setdefault(renamed[0].resolve(), renamed[0])
-        return [file for file in by_path.values() if not Workbook(lesson, file).is_template]
-
-    def _answered_templates(self, lesson: Lesson) -> list[Workbook]:
-        """The templates with answers. We look in this installation, above the working folder, and where pytest ran."""
-        folders = [lesson.folder]
-        with suppress(OSError):  # The working folder may have been deleted.
-            folders += [above / "lessons" / lesson.name for above in (Path.cwd(), *Path.cwd().parents)]
-        files = [folder / FILE for folder in folders]
-        for setting in ("templates", "work"):  # Up to release 0.10.0, a step could save its work in a template.
-            remembered = self._remembered(setting).get(lesson.name)
-            if isinstance(remembered, str):
-                files.append(Path(remembered))
-        existing = dict.fromkeys(file.resolve() for file in files if os.path.isfile(file))
-        books = [Workbook(lesson, relative_to_cwd(file)) for file in existing]
-        return [book for book in books if book.is_edited_template and not is_blank(book)]
+    def _search(self, lesson: Lesson) -> Search:
+        return Search(lesson, self._usual_places(lesson), self.known.entries)
 
     def files_of_lessons(self) -> list[str]:
         """The absolute paths of the learner's files for the built-in lessons, without the projects."""
@@ -163,18 +143,19 @@ class Folders:
         """The learner's copy of a lesson, to write in. It is created if necessary. Raises BadInput."""
         found = self.find(lesson)
         template = found if found and found.is_template else None
-        book = self._find_copy(lesson) if template else found
+        book = self._search(lesson).best(to_write=True, with_templates=False) if template else found
         if book is None:
             try:
                 book = start(lesson, self._usual_folder(lesson))
             except BadInput:
                 book = start(lesson, _spare_folder(lesson))
+            self._news[lesson.name] = notice_of_changes(lesson)
         if isinstance(lesson, LessonInPlace):
             lesson.keep_original()
         elif lesson.own and book.exercise.parent.resolve() == self._usual_folder(lesson).resolve():
             with suppress(BadInput):
                 refresh_authors_copy(book)
-        if template is not None:
+        if template is not None and not is_blank(template):
             self._news[lesson.name] = self.take_along(template, book)
         self.remember(book)
         return book
@@ -190,8 +171,10 @@ class Folders:
         sentence = tr(TAKEN_ALONG, template=template.exercise, copy=copy.exercise)
         return sentence if was_blank else " ".join([sentence, *details])
 
+    # -- what to tell the learner --------------------------------------------------------------------------------------
+
     def news_on(self, lesson: Lesson) -> str:
-        """If `open` has taken answers along, the sentences that say so. They are returned only once."""
+        """What `open` has taken along or left behind. The sentences are returned only once."""
         return self._news.pop(lesson.name, "")
 
     def notice_of(self, book: Workbook) -> str:
@@ -205,7 +188,8 @@ class Folders:
 
     def notice_of_choice(self, book: Workbook) -> str:
         """If other files have different answers, a sentence that says which file is used."""
-        others = tr(", ").join(map(str, self.answers_elsewhere(book)))
+        files = islice(self.answers_elsewhere(book.lesson, book), MOST_NAMED)
+        others = tr(", ").join(str(file) for file, _ in files)
         return tr("Using {file}, and not {other}.", file=book.exercise, other=others) if others else ""
 
     def _notice_of_hidden_blank(self, book: Workbook) -> str:
@@ -218,18 +202,38 @@ class Folders:
         return tr(sentence, folder=book.exercise.parent, file=local.exercise)
 
     def other_copies_notice(self, lesson: Lesson) -> str:
-        """If the working folder has copies of a lesson besides the one in use, a sentence that names them."""
+        """If a lesson has copies besides the one that a step would write in, a sentence that names them."""
         book = self.find(lesson)
-        in_use = book.exercise.resolve() if book else None
-        others = [file for file in _copies_under_other_names(lesson) if self._after_move(file).resolve() != in_use]
         if book is not None and (notice := self._notice_of_hidden_blank(book)):
             return notice
         if lesson.name in self._chosen:
             return ""
+        in_use = book.exercise.resolve() if book else None
+        others = [other for other in self._search(lesson).other_folders if other.exercise.resolve() != in_use]
         if not others:
             return self.notice_of_choice(book) if book else ""
-        sentence = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
-        return tr(sentence, folders=tr(", ").join(str(file.parent) for file in others[:3]))
+        return tr(ALSO_IN, folders=tr(", ").join(other.typed for other in others[:MOST_NAMED]))
+
+    def move_notice(self, book: Workbook) -> str:
+        if not any(entry.moved_to == str(book.exercise) for entry in self.known.entries.values()):
+            return ""
+        return tr("Your file was read-only, so your work has moved. Hand in {file}.", file=book.exercise)
+
+    def answers_elsewhere(self, lesson: Lesson, book: Workbook | None) -> Iterator[tuple[Path, list[str]]]:
+        """Yield each other file for a lesson with its answers that the workbook lacks or has changed."""
+        for other in self._search(lesson).written:
+            if book is None or other.exercise.resolve() != book.exercise.resolve():
+                with suppress(BadInput):  # Whoever opens a file says why it cannot be read.
+                    if names := answers_only_in(other, book):
+                        yield other.exercise, names
+
+    def missing(self, lesson: Lesson) -> list[Path]:
+        """The listed files whose work is gone, unless another file has passed every exercise that they had passed."""
+        if not self.known.of_lesson(lesson):
+            return []
+        return self.known.missing(lesson, self._search(lesson).written)
+
+    # -- places --------------------------------------------------------------------------------------------------------
 
     def writable(self, book: Workbook, *, was_refused: bool) -> Workbook:
         """This workbook, or a copy in a new folder if it is read-only. Raises BadInput.
@@ -248,52 +252,16 @@ class Folders:
                 moved.backups.mkdir(exist_ok=True)
                 shutil.copy2(backup, moved.backups)
         moved.remember(**book.progress)
-        move = {os.path.abspath(book.exercise): str(moved.exercise)}
-        self._preferences.remember("moved", self._remembered("moved") | move)
+        self.known.note_move(book, moved)
         self._chosen[book.lesson.name] = moved.exercise
-        self.remember(moved)
         return moved
 
     def _after_move(self, file: Path) -> Path:
         """The file in which the work has gone on, if this one was once read-only."""
-        moved = self._remembered("moved").get(os.path.abspath(file))
-        return Path(moved) if isinstance(moved, str) and os.path.isfile(moved) else file
+        moved_to = self.known.entry_of(file).moved_to
+        return Path(moved_to) if os.path.isfile(moved_to) else file
 
-    def newer_copy(self, book: Workbook) -> Path | None:
-        """The file in which the steps last saved this lesson, if it is newer than this workbook's and differs."""
-        remembered = self._remembered("work").get(book.lesson.name)
-        if not isinstance(remembered, str):
-            return None
-        other = Path(remembered)
-        with suppress(OSError):
-            is_newer = other.stat().st_mtime_ns >= book.exercise.stat().st_mtime_ns
-            if (
-                is_newer
-                and other.read_bytes() != book.exercise.read_bytes()
-                and not is_blank(Workbook(book.lesson, other))
-            ):
-                return other
-        return None
-
-    def answers_elsewhere(self, book: Workbook) -> dict[Path, list[str]]:
-        """The learner's other files for this lesson, each with its answers that this workbook lacks or has changed."""
-        templates = [template.exercise for template in self._answered_templates(book.lesson)]
-        elsewhere = {}
-        for file in (*self._copies(book.lesson), *templates):
-            if file.resolve() == book.exercise.resolve():
-                continue
-            with suppress(BadInput):  # Whoever opens a file says why it cannot be read.
-                names = answers_only_in(Workbook(book.lesson, file), book)
-                if names:
-                    elsewhere[file] = names
-        return elsewhere
-
-    def move_notice(self, book: Workbook) -> str:
-        if str(book.exercise) not in self._remembered("moved").values():
-            return ""
-        return tr("Your file was read-only, so your work has moved. Hand in {file}.", file=book.exercise)
-
-    def _candidates(self, lesson: Lesson) -> Iterator[Path]:
+    def _usual_places(self, lesson: Lesson) -> Iterator[Path]:
         if lesson.name in self._nearby:
             yield self._nearby[lesson.name]
         if isinstance(lesson, LessonInPlace):
@@ -303,9 +271,6 @@ class Folders:
             if local is not None:
                 yield local.exercise
         yield self._usual_folder(lesson) / FILE
-        remembered = self._remembered("work").get(lesson.name)
-        if isinstance(remembered, str):
-            yield Path(remembered)
 
     def _usual_folder(self, lesson: Lesson) -> Path:
         if lesson.own:
@@ -321,40 +286,26 @@ class Folders:
         is_in_another_lesson = os.path.isfile(FILE) and os.path.isfile("test_exercise.py")
         return here.parent / lesson.name if is_in_another_lesson else Path(lesson.name)
 
-    def _remembered(self, setting: str) -> dict[str, object]:
-        files = self._preferences.get(setting)
-        return files if isinstance(files, dict) else {}
+    # -- the list of files ---------------------------------------------------------------------------------------------
 
     def remember(self, book: Workbook) -> None:
-        """Note where the work on a lesson is. An untouched copy does not make us forget a written one."""
-        if book.is_template:
-            if book.is_edited_template:
-                place = {book.lesson.name: os.path.abspath(book.exercise)}
-                self._preferences.remember("templates", self._remembered("templates") | place)
-            return
-        known = self._remembered("work").get(book.lesson.name)
-        is_elsewhere = isinstance(known, str) and known != os.path.abspath(book.exercise) and os.path.isfile(known)
-        if is_elsewhere and is_blank(book) and not is_blank(Workbook(book.lesson, Path(str(known)))):
-            return
-        self._preferences.remember(
-            "work", self._remembered("work") | {book.lesson.name: os.path.abspath(book.exercise)}
-        )
+        """Note that the learner works in this file."""
+        if book.started and PRIVATE not in book.exercise.parts:  # Such a copy has been extracted from an archive.
+            self.known.note_work(book)
+
+    def remember_grading(self, book: Workbook, report: Report) -> str:
+        """Store the results of a grading, and where they were earned. Returns a sentence if they can't be stored."""
+        error = book.remember_report(report)
+        self.known.note_grading(book, report)
+        return error
 
 
-def _how_far(book: Workbook) -> tuple[bool, int, int]:
-    """Whether a file has any work, how many answers it has, and when it was saved."""
-    try:
-        answers = answered(read_text(book.exercise), book.lesson, steps_or_none(book.lesson))
-    except BadInput:
-        answers = []  # Whoever opens the file says why it cannot be read.
-    return not is_blank(book), len(answers), book.exercise.stat().st_mtime_ns
-
-
-def is_writable(file: Path) -> bool:
-    """Whether a file may be replaced, which needs a new file beside it."""
-    if not file.exists():
-        return True  # Only the attempt can tell.
-    return os.access(file, os.W_OK) and os.access(file.parent, os.W_OK)
+def notice_of_changes(lesson: Lesson) -> str:
+    """What a new copy lacks if a teacher has handed out lessons/ with changes that she has not adopted."""
+    template = Workbook(lesson, relative_to_cwd(lesson.folder / FILE))
+    if not template.is_edited_template or not is_blank(template):
+        return ""
+    return tr("{template} has changes outside of its exercises, which your copy lacks.", template=template.exercise)
 
 
 def _refuses_new_files(folder: Path) -> bool:
@@ -367,19 +318,6 @@ def _refuses_new_files(folder: Path) -> bool:
     with suppress(OSError):
         probe.unlink()
     return False
-
-
-def _copies_under_other_names(lesson: Lesson) -> list[Path]:
-    """The learner's files of this lesson in subfolders of the working folder, such as week1/exercise.py."""
-    if lesson.own:
-        return []  # Beside an author's lesson, these would be the copies for the students.
-    copies = []
-    for file in map(Path, sorted(glob.glob(f"*/{FILE}"))):
-        with suppress(BadInput, OSError):
-            is_candidate = file.parent.name != lesson.name and file.is_file() and not file.with_name(SOLUTIONS).exists()
-            if is_candidate and named_in(file) == lesson.name:
-                copies.append(file)
-    return copies
 
 
 def _spare_folder(lesson: Lesson) -> Path:

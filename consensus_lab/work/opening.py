@@ -24,6 +24,7 @@ from consensus_lab.work.written import is_untouched
 Tell = Callable[[str], None]
 """Gets a sentence on which file was taken, wherever that could be a surprise."""
 ONLY_A_COPY = "Using a copy of {path} in {folder}. Changes to that copy are not part of your work."
+NOT_STARTED = "{name} has not been started here: run 'consensus-lab learn start {name}'"
 ONLY_A_UNIT = "there is no lesson {name}. To name units of the course, use --unit {name}"
 CHOOSE_FROM_ARCHIVE = (
     "grade them with --path or --unit, or name an exercise by its class. To continue your own work, run: "
@@ -40,12 +41,14 @@ def _silent(sentence: str) -> None:
     """For callers that have nobody to tell."""
 
 
-def open_workbook(name: str, tell: Tell = _silent, *, to_change: bool = False, exercise: str = "") -> Workbook:
-    """The one workbook that an argument names. With `to_change`, an archive is refused. Raises BadInput.
+def open_workbook(
+    name: str, tell: Tell = _silent, *, to_change: bool = False, only_own: bool = False, exercise: str = ""
+) -> Workbook:
+    """The one workbook that an argument names. The options are those of `open_workbooks`. Raises BadInput.
 
     Among several lessons, the name of an `exercise` may choose one.
     """
-    books = open_workbooks(name, tell, to_change=to_change)
+    books = open_workbooks(name, tell, to_change=to_change, only_own=only_own)
     fitting = [book for book in books if exercise.lower() in [each.name.lower() for each in book.lesson.exercises]]
     if len(books) == 1 or len(fitting) == 1:
         return (fitting or books)[0]
@@ -57,15 +60,22 @@ def open_workbook(name: str, tell: Tell = _silent, *, to_change: bool = False, e
     raise BadInput(tr("{path} has several lessons ({lessons}); {advice}", path=name, lessons=lessons, advice=advice))
 
 
-def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) -> list[Workbook]:
-    """The workbook of the lesson that an argument names, or those of all lessons in its path. Raises BadInput."""
-    if not os.path.isdir(name) and not os.path.isfile(name):  # Unlike `Path.is_dir`, these accept a very long name.
-        return [workbook_of(lesson_named(name), tell)]
+def open_workbooks(
+    name: str, tell: Tell = _silent, *, to_change: bool = False, only_own: bool = False
+) -> list[Workbook]:
+    """The workbook of the lesson that an argument names, or those of all lessons in its path. Raises BadInput.
+
+    With `only_own`, a lesson's name never leads to a copy that is known only because it was graded. `to_change` implies
+    that, and also refuses an archive.
+    """
+    only_own = only_own or to_change
+    if not names_a_path(name):
+        return [workbook_of(lesson_named(name), tell, only_own=only_own)]
     in_lesson_folder = Path(name, ANSWERS)
     if os.path.isfile(in_lesson_folder) and recognized(in_lesson_folder):
         book = Workbook(lesson_of(in_lesson_folder), in_lesson_folder)
         if name == book.lesson.name and not to_change:
-            return [_in_usual_folder(book, tell)]
+            return [_in_usual_folder(book, tell, only_own=only_own)]
         choice = Folders.of_user().notice_of_choice(book) if book.is_template else ""
         if choice:
             tell(choice)
@@ -80,12 +90,30 @@ def open_workbooks(name: str, tell: Tell = _silent, *, to_change: bool = False) 
         return [_lasting(answers, name, tell) for answers in written or chosen]
 
 
-def _in_usual_folder(book: Workbook, tell: Tell) -> Workbook:
+def names_a_path(name: str) -> bool:
+    """Whether an argument stands for a file or a folder. One without any lesson's work gives way to a lesson's name."""
+    if not os.path.isdir(name) and not os.path.isfile(name):  # Unlike `Path.is_dir`, these accept a very long name.
+        return False
+    has_separator = "/" in name or os.sep in name
+    if has_separator or os.path.isfile(Path(name, ANSWERS)):
+        return True
+    try:
+        find_lesson(name)
+    except BadInput:
+        return True
+    try:
+        with opened(Path(name)) as work:
+            return any(work.lessons)  # The empty name stands for files of no lesson.
+    except BadInput:
+        return False
+
+
+def _in_usual_folder(book: Workbook, tell: Tell, *, only_own: bool) -> Workbook:
     """The usual folder has the name of its lesson, so that name must find the work even if the folder is untouched."""
     folders = Folders.of_user()
     if not book.lesson.own and not is_untouched(book):
         folders.choose(book)
-    return workbook_of(book.lesson, tell, folders)
+    return workbook_of(book.lesson, tell, folders, only_own=only_own)
 
 
 def _archive_of(answers: Answers) -> Path:
@@ -103,16 +131,23 @@ def lesson_named(name: str) -> Lesson:
         raise
 
 
-def workbook_of(lesson: Lesson, tell: Tell = _silent, folders: Folders | None = None) -> Workbook:
-    """The student's copy of a lesson, wherever it is, or else the lesson as it is shipped."""
+def workbook_of(
+    lesson: Lesson, tell: Tell = _silent, folders: Folders | None = None, *, only_own: bool = False
+) -> Workbook:
+    """The student's copy of a lesson, wherever it is, or else the lesson as it is shipped.
+
+    With `only_own`, it is never a copy that is known only because it was graded.
+    """
     if lesson.own:  # Its author means the lesson itself, and a student has no other copy.
         return local_copy(lesson) or Workbook(lesson, lesson.folder / ANSWERS)
     folders = folders or Folders.of_user()
-    book = folders.find(lesson)
+    book = folders.find(lesson) if only_own else folders.find_to_grade(lesson)
     if book is None:
+        if only_own and (other_copies := folders.other_copies_notice(lesson)):
+            tell(other_copies)
         return Workbook.as_installed(lesson)
     notice = folders.notice_of(book)
-    if notice:
+    if notice and book.started:
         tell(notice)
     return book
 

@@ -19,7 +19,7 @@ from consensus_lab.steps.path import units_with
 from consensus_lab.steps.units import Unit
 from consensus_lab.work.assignments import Task, name_of, tasks_of
 from consensus_lab.work.progress import in_words
-from consensus_lab.work.written import answered, steps_or_none
+from consensus_lab.work.written import answered_in
 
 WHOLE_LESSON = "This total is for the whole lesson. 'grade --unit {names}' counts only the main steps."
 
@@ -36,7 +36,7 @@ def progress_lines(books: Mapping[str, Workbook]) -> Iterator[str]:
     verdicts: dict[Task, str] = {}
     for name, book in books.items():
         stored = book.verdicts
-        for exercise in answered(book.text, book.lesson, steps_or_none(book.lesson)):
+        for exercise in answered_in(book):
             verdicts[Task(name, exercise)] = stored[exercise]
 
     words: dict[str, str] = {}

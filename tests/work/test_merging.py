@@ -65,6 +65,9 @@ def test_a_pack_counts_the_main_steps_of_the_units_that_are_begun():
     assert invoke("learn", "pack", "--all", "Ada").stdout.splitlines()[1:-2] == [
         "  two-phase-commit: 4 of 4 exercises in the main steps have passed",
         "  tree: 1 of 1 exercises in the main steps have passed",
+        "It was taken from these files:",
+        f"  01_two_phase_commit: {Path('01_two_phase_commit', 'exercise.py')}",
+        f"  07_znodes: {Path('07_znodes', 'exercise.py')}",
     ]
 
 
@@ -74,7 +77,7 @@ def test_packing_checks_the_pack_and_names_a_package_that_it_lacks():
     Path(LOCKS.name, "my_tools", "__init__.py").touch()
     book.write(book.text + "\nimport my_tools\n")
     shown = invoke("learn", "pack", LOCKS.name, "Ada").output
-    assert "neither a package nor a link" in shown
+    assert "only plain Python files" in shown
     assert "No module named 'my_tools'" in " ".join(shown.split())
 
 

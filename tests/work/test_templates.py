@@ -147,8 +147,9 @@ def test_starting_takes_the_answers_along_unless_it_is_a_fresh_start():
     write_in_template("VotingAcceptor")
     assert "were taken along" in output_of("learn", "start", "paxos")
     assert COPY.read_bytes() == TEMPLATE.read_bytes()
-    assert f"already have work on this lesson in {TEMPLATE.parent}" in output_of("learn", "start", "paxos", "--force")
+    assert "taken along" not in output_of("learn", "start", "paxos", "--force")
     assert "ctx.broadcast" not in COPY.read_text("utf-8")
+    assert f"Using {COPY}, and not {TEMPLATE}." in output_of("learn", "hint", "paxos")
 
 
 @pytest.mark.parametrize(

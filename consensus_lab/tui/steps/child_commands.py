@@ -13,7 +13,8 @@ from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import is_unwritten
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.steps.progress import Place
-from consensus_lab.work.folders import FILE, Folders
+from consensus_lab.work.folders import Folders
+from consensus_lab.work.search import FILE
 
 
 def run_own_system(system: OwnSystem, folders: Folders) -> Place | None:

@@ -19,6 +19,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.steps.prose import verbatim
+from consensus_lab.work.folders import Folders
 
 MOST_PRINTED = 20
 """The number of lines that are shown of what a rule has printed in a test that passed."""
@@ -70,9 +71,9 @@ class Verdict:
             return Span(tr("✗ Your rule fails a test."), "red", bold=True)
         return Span(tr("? The tests could not judge your rule. Try again."), "amber", bold=True)
 
-    def store_in(self, book: Workbook) -> str:
+    def store_in(self, book: Workbook, folders: Folders) -> str:
         """Remember this verdict as `grade` would. Returns a sentence if that fails."""
-        error = book.remember_report(self.report) if self.report else ""
+        error = folders.remember_grading(book, self.report) if self.report else ""
         return tr("Your progress was not saved: {not_stored}", not_stored=error) if error else ""
 
 

@@ -154,7 +154,7 @@ class PredictionScreen(ExerciseScreen):
 
     def _take_verdict(self, verdict: Verdict) -> None:
         self.is_testing = False
-        trouble = verdict.store_in(self.book)
+        trouble = verdict.store_in(self.book, self.walk.progress.folders)
         if not verdict.has_passed:
             trouble = verdict.failure.shown.headline if verdict.failure else verdict.headline.text
         if trouble:

@@ -290,7 +290,8 @@ class StepsScreen(SheetScreen):
     def _take_verdicts(self, examiners: list[Examiner], verdicts: list[tuple[Workbook, Verdict]]) -> None:
         if examiners is not self._examiners:
             return
-        troubles = [verdict.store_in(book) or verdict.trouble for book, verdict in verdicts]
+        folders = self.walk.progress.folders
+        troubles = [verdict.store_in(book, folders) or verdict.trouble for book, verdict in verdicts]
         self._go(lambda: None)
         self.trouble = next(filter(None, troubles), "")
         self.draw()

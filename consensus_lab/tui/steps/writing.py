@@ -374,7 +374,7 @@ class WritingScreen(ExerciseScreen):
             return  # The file has changed under the tests, so nobody knows which text they have judged.
         self.verdict = verdict
         self._reports.clear()
-        self.draft.notice = verdict.store_in(self.draft.book)
+        self.draft.notice = verdict.store_in(self.draft.book, self.walk.progress.folders)
         self.action_show("result")
         self.projector = None
         if verdict.has_passed:

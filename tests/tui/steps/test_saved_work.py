@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.grading import workbook
 from consensus_lab.grading.lessons import HOMES, Lesson, find_lesson
-from consensus_lab.grading.workbook import start
+from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.steps.preferences import Preferences
@@ -143,8 +143,8 @@ def test_work_in_a_read_only_folder_moves_and_is_found_again(home: Path, monkeyp
     assert "earlier = 3" in moved.read_text("utf-8")
     monkeypatch.setattr(workbook.os, "access", lambda *_: True)
     assert draft_of(preferences=preferences).text == MINE
-    assert Folders(preferences).newer_copy(workbook.Workbook(LESSON, FILE)) == moved
-    assert Folders(preferences).newer_copy(draft.book) is None
+    assert list(Folders(preferences).answers_elsewhere(LESSON, draft.book)) == []
+    assert [file for file, _ in Folders(preferences).answers_elsewhere(LESSON, Workbook(LESSON, FILE))] == [moved]
 
 
 def test_if_no_folder_can_be_created_here_one_in_the_home_is(home: Path):
@@ -249,8 +249,8 @@ def test_two_windows_keep_each_others_progress():
     file = Path("screen.json")
     first, second, third = (Preferences(file) for _ in range(3))
     first.remember("read", ["a"])
-    first.remember("work", {"a": "here"})
+    first.remember("files", {"a": "here"})
     second.remember("read", ["b"])
-    third.remember("work", {"b": "there"})
+    third.remember("files", {"b": "there"})
     first.remember("theme", "dark")
-    assert Preferences(file).values == {"read": ["b", "a"], "work": {"a": "here", "b": "there"}, "theme": "dark"}
+    assert Preferences(file).values == {"read": ["b", "a"], "files": {"a": "here", "b": "there"}, "theme": "dark"}

@@ -28,6 +28,7 @@ from consensus_lab.tui.steps.keys import prediction_keys, step_keys, writing_key
 from consensus_lab.tui.steps.progress import ENDING, Place, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from consensus_lab.tui.steps.writing import WritingScreen
+from consensus_lab.work.folders import Folders
 from consensus_lab.work.opening import open_workbook
 from tests.patience import PATIENCE
 from tests.steps.own_lesson import invoke
@@ -276,7 +277,8 @@ async def test_a_step_is_judged_beside_a_half_written_one_and_can_be_started_ove
         assert (saved(), book.verdicts[STEP.exercise]) == (RIGHT, "passed")
         await learner.press("escape", "x", "escape", "v", "right", "enter")
         assert "pass#self" in saved()
-        learner.screen._examiner.judge(book, STEP.exercise).store_in(book)  # the whole file, as `grade` takes it
+        verdict = learner.screen._examiner.judge(book, STEP.exercise)  # the whole file, as `grade` takes it
+        verdict.store_in(book, Folders.of_user())
         assert book.verdicts[STEP.exercise] == "failed"
 
 

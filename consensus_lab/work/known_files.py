@@ -1,0 +1,211 @@
+"""The one list of the files that have been graded or worked in on this computer. It is stored with the settings.
+
+The list lets a command find work from any folder, and miss work that has been moved. **Grading is no claim of
+ownership,** because teachers and friends grade each other's files. So each entry says whether the learner has also
+worked in the file. Packs, the files of a sweep and our solutions go on no list.
+"""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import asdict, dataclass, field, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson, is_secret
+from consensus_lab.grading.workbook import PRIVATE, Workbook
+from consensus_lab.steps.preferences import Preferences
+from consensus_lab.work.archives import ABOUT
+from consensus_lab.work.written import answered_in, is_blank
+
+if TYPE_CHECKING:
+    from consensus_lab.grading.reports import Report
+
+SETTING = "files"
+FIELD_TYPES = {
+    "lesson": str,
+    "is_worked_in": bool,
+    "has_had_work": bool,
+    "results": dict,
+    "answers_before_reset": int,
+    "moved_to": str,
+}
+
+Results = Mapping[str, bool]
+"""The exercises that have earned points, each with whether it has passed."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """What we know about a file. The list has it under the file's real path."""
+
+    lesson: str = ""
+    is_worked_in: bool = False  # false if it has only been graded, and always for a template
+    has_had_work: bool = False
+    results: Results = field(default_factory=dict)
+    answers_before_reset: int | None = None  # None unless it has been reset
+    moved_to: str = ""  # the file in which the work has gone on, because this one was read-only
+
+    @classmethod
+    def read(cls, stored: Mapping[str, Any]) -> Entry:
+        """The settings may have been edited, so a value of the wrong type counts as missing."""
+        return cls(**{name: stored[name] for name, kind in FIELD_TYPES.items() if isinstance(stored.get(name), kind)})
+
+
+class KnownFiles:
+    def __init__(self, preferences: Preferences) -> None:
+        self._preferences = preferences
+
+    # -- reading -------------------------------------------------------------------------------------------------------
+
+    @property
+    def entries(self) -> dict[Path, Entry]:
+        stored = {path: Entry.read(entry) for path, entry in self._table(SETTING).items() if isinstance(entry, dict)}
+        return {Path(path): entry for path, entry in (self._of_earlier_releases() | stored).items() if _is_path(path)}
+
+    def _of_earlier_releases(self) -> dict[str, Entry]:
+        """Up to 0.11.0 there were three tables. They stay as they are, because an older installation may use them."""
+        entries = {}
+        for setting in ("templates", "work"):  # Each has one file for each lesson.
+            for lesson, path in self._table(setting).items():
+                if _is_path(path):
+                    entries[os.path.realpath(path)] = Entry(lesson, is_worked_in=setting == "work", has_had_work=True)
+        for path, new_path in self._table("moved").items():
+            if _is_path(path) and _is_path(new_path):
+                entries[os.path.realpath(path)] = Entry(moved_to=new_path)
+        return entries
+
+    def _table(self, setting: str) -> dict[str, Any]:
+        table = self._preferences.get(setting)
+        return table if isinstance(table, dict) else {}
+
+    def of_lesson(self, lesson: Lesson) -> dict[Path, Entry]:
+        return {file: entry for file, entry in self.entries.items() if entry.lesson == lesson.name}
+
+    def entry_of(self, file: Path) -> Entry:
+        """An empty entry if the file is not on the list."""
+        return self.entries.get(Path(os.path.realpath(file)), Entry())
+
+    def missing(self, lesson: Lesson, books: Iterable[Workbook]) -> list[Path]:
+        """The files whose work is no longer there, unless one of these workbooks has passed all that they had."""
+        replacements = [self._results_of(book) for book in books if not is_blank(book)]
+        missed = self._missed(lesson)
+        return [file for file, lost in missed if not any(_covers(results, lost) for results in replacements)]
+
+    def _missed(self, lesson: Lesson) -> Iterator[tuple[Path, Results]]:
+        for file, entry in self.of_lesson(lesson).items():
+            if not os.path.isfile(file):
+                if entry.has_had_work and not entry.moved_to:
+                    yield file, entry.results
+            elif lost := _lost_results(entry, Workbook(lesson, file)):
+                yield file, lost
+
+    def _results_of(self, book: Workbook) -> Results:
+        """The progress beside a file moves with it, and the list adds what only a partial grading has shown."""
+        results = {**self.entry_of(book.exercise).results, **_stored_results(book)}
+        return _only_answered(results, book)
+
+    # -- writing -------------------------------------------------------------------------------------------------------
+
+    def note_work(self, book: Workbook) -> None:
+        """The learner has started this file, or has opened it for writing. A step calls this at each key."""
+        entry = self.entry_of(book.exercise)
+        if not (entry.is_worked_in and entry.has_had_work):
+            self._update(book, replace(entry, is_worked_in=not book.is_template))
+
+    def note_grading(self, book: Workbook, report: Report | None = None) -> None:
+        """Call this after the `report` has been stored with the file's progress."""
+        if not _may_be_own_work(book):
+            return
+        entry = self.entry_of(book.exercise)
+        if report is not None:  # A file with another name than exercise.py has no stored progress.
+            earned = {result.exercise: result.exercise in report.passed for result in report.results if result.earned}
+            entry = replace(entry, results={**entry.results, **_only_answered(earned, book)})
+        self._update(book, entry)
+        self._forget_what_is_replaced(book)
+
+    def note_reset(self, book: Workbook, answers_before: int) -> None:
+        """The learner has given up some answers, so they are not missing."""
+        reset = Entry(
+            lesson=book.lesson.name,
+            is_worked_in=not book.is_template,
+            has_had_work=not is_blank(book),
+            results=_only_answered(self.entry_of(book.exercise).results, book),
+            answers_before_reset=answers_before,
+        )
+        self._store(book.exercise, reset)
+
+    def note_move(self, old: Workbook, new: Workbook) -> None:
+        self._store(old.exercise, replace(self.entry_of(old.exercise), moved_to=os.path.abspath(new.exercise)))
+        self.note_work(new)
+
+    def _update(self, book: Workbook, entry: Entry) -> None:
+        """Store an entry along with what the file and its progress now show."""
+        has_had_work = entry.has_had_work or not is_blank(book)
+        results = {**entry.results, **_only_answered(_stored_results(book), book)}
+        self._store(book.exercise, replace(entry, lesson=book.lesson.name, has_had_work=has_had_work, results=results))
+
+    def _forget_what_is_replaced(self, book: Workbook) -> None:
+        """Once this file has passed all that a missing one had, a later edit must not make us miss that one again."""
+        if is_blank(book):
+            return
+        results = self._results_of(book)
+        for file, lost in list(self._missed(book.lesson)):
+            if _covers(results, lost):
+                entry = self.entry_of(file)
+                remaining = {name: has_passed for name, has_passed in entry.results.items() if name not in lost}
+                self._store(file, replace(entry, has_had_work=os.path.isfile(file), results=remaining))
+
+    def _store(self, file: Path, entry: Entry) -> None:
+        self._preferences.remember(SETTING, self._table(SETTING) | {os.path.realpath(file): asdict(entry)})
+
+
+def _is_path(value: object) -> bool:
+    return isinstance(value, str) and "\0" not in value and os.path.isabs(value)
+
+
+def _may_be_own_work(book: Workbook) -> bool:
+    is_in_lessons_folder = book.exercise.parent.resolve() == book.lesson.folder.resolve()
+    is_authors_template = book.lesson.own and is_in_lessons_folder and (book.lesson.folder / SOLUTIONS).is_file()
+    is_ours = not book.started or is_secret(book.exercise.name) or is_authors_template
+    is_extracted = PRIVATE in book.exercise.parts
+    return not (is_ours or is_extracted or _is_as_packed(book.exercise))
+
+
+def _is_as_packed(file: Path) -> bool:
+    """Whether a file belongs to an unzipped pack, and has not been edited since. Its pack.json is unzipped last."""
+    for folder in file.absolute().parents[:2]:
+        with suppress(OSError):
+            return file.stat().st_mtime_ns <= (folder / ABOUT).stat().st_mtime_ns
+    return False
+
+
+def _only_answered(results: Results, book: Workbook) -> Results:
+    answered = answered_in(book) if results else []
+    return {name: has_passed for name, has_passed in results.items() if name in answered}
+
+
+def _stored_results(book: Workbook) -> Results:
+    if book.exercise.name != "exercise.py":
+        return {}  # The progress beside it is that of another file.
+    results = {name: False for name, points in book.progress.get("points", {}).items() if points > 0}
+    return results | dict.fromkeys(book.once_passed, True)
+
+
+def _lost_results(entry: Entry, book: Workbook) -> Results:
+    """What was earned at this path, if another file has taken its place since, as after a move and a new start.
+
+    A learner who has only taken an answer out still has the progress that mentions it.
+    """
+    if not entry.results:
+        return {}
+    progress = book.progress
+    known = {*answered_in(book), *progress.get("points", ()), *progress.get("versions", ())}
+    exercises = {exercise.name for exercise in book.lesson.exercises}
+    return {name: has_passed for name, has_passed in entry.results.items() if name in exercises - known}
+
+
+def _covers(results: Results, lost: Results) -> bool:
+    return all(name in results and (results[name] or not has_passed) for name, has_passed in lost.items())

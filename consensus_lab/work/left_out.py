@@ -1,0 +1,46 @@
+"""Names the work on this computer that a pack does not have."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+
+from consensus_lab.grading.lessons import Lesson, course
+from consensus_lab.grading.workbook import Workbook, relative_to_cwd
+from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.sentences import tr
+from consensus_lab.work.folders import Folders
+
+HAND_IN_INSTEAD = 'To hand in that file instead: consensus-lab learn pack {folder} "Your Name"'
+GONE = "The work in {file} is no longer there. If you have moved it, grade it in its new place, and pack again."
+NOT_INSTALLED = (
+    "{file} has earned points, but is not in the pack, because its lesson is not installed. To hand it in: "
+    'consensus-lab learn pack {folder} "Your Name"'
+)
+
+
+def left_out_of_course(packed: Mapping[str, Workbook], folders: Folders) -> Iterator[str]:
+    """Yield the sentences on all lessons. `packed` has the files that were packed, by the names of their lessons."""
+    lessons = {lesson.name: lesson for lesson in course()} | {name: book.lesson for name, book in packed.items()}
+    for name, lesson in lessons.items():
+        yield from left_out_of_lesson(lesson, packed.get(name), folders)
+    # A teacher's own lesson is known only in or beside its folder.
+    for file, entry in folders.known.entries.items():
+        if entry.results and entry.lesson not in lessons:
+            shown = relative_to_cwd(file)
+            sentence = NOT_INSTALLED if os.path.isfile(file) else GONE
+            yield tr(sentence, file=shown, folder=_typed(shown))
+
+
+def left_out_of_lesson(lesson: Lesson, packed: Workbook | None, folders: Folders) -> Iterator[str]:
+    """Yield the sentences on a lesson's files with other answers than the `packed` one, and on those that are gone."""
+    for file, names in folders.answers_elsewhere(lesson, packed):
+        yield tr("{file} has answers that are not in the pack: {names}.", file=file, names=tr(", ").join(names))
+        yield tr(HAND_IN_INSTEAD, folder=_typed(file))
+    for file in folders.missing(lesson):
+        yield tr(GONE, file=relative_to_cwd(file))
+
+
+def _typed(file: Path) -> str:
+    return shell_word(file.parent if file.name == "exercise.py" else file)

@@ -1,0 +1,213 @@
+"""Decides which of a learner's files a lesson's name leads to.
+
+1. A file that the user has named always counts. `work.folders` sees to that.
+2. Next comes work in or beside the working folder, if it is written or has just been reset. Among copies, the one in
+   the more usual place counts. Answers in lessons/NAME/exercise.py count instead if there are more of them than in the
+   learner's copy, or just as many and they were saved later.
+3. Only then does the list of known files decide: by the most answers, and for a project by the latest.
+
+**A search for a file to write in passes over the copies that are known only because they were graded.**
+"""
+
+from __future__ import annotations
+
+import glob
+import os
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from pathlib import Path
+
+from consensus_lab.grading.lessons import SOLUTIONS, Lesson, named_in
+from consensus_lab.grading.projects.used_files import own_modules
+from consensus_lab.grading.workbook import Workbook, relative_to_cwd
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.work.known_files import Entry
+from consensus_lab.work.written import answered_in, answers_only_in, is_blank
+
+FILE = "exercise.py"
+
+
+@dataclass(eq=False)
+class Candidate:
+    """One of the files that may have a lesson's work. Nothing is read from it until a choice depends on it."""
+
+    book: Workbook
+    entry: Entry
+
+    @cached_property
+    def is_template(self) -> bool:
+        return self.book.is_template
+
+    @property
+    def is_own_copy(self) -> bool:
+        return self.entry.is_worked_in and not self.is_template
+
+    @cached_property
+    def is_written(self) -> bool:
+        return not is_blank(self.book)
+
+    @cached_property
+    def saved_at(self) -> int:
+        """A project's work may be in any of its modules."""
+        files = [self.book.exercise]
+        with suppress(BadInput, OSError):
+            if self.book.lesson.is_project:
+                files += own_modules(self.book.lesson, self.book.exercise)
+            return max(file.stat().st_mtime_ns for file in files)
+        return 0
+
+
+class Search:
+    """All the files for one lesson that we can find from the working folder."""
+
+    def __init__(self, lesson: Lesson, usual_places: Iterable[Path], entries: dict[Path, Entry]) -> None:
+        """`usual_places` begins with the most usual one, and `entries` is the whole list of known files."""
+        self._lesson = lesson
+        self._entries = entries
+        self._by_path: dict[Path, Candidate] = {}
+        self._usual = [each for each in self._candidates(usual_places) if not each.is_template]
+        renamed = self._candidates(_copies_under_other_names(lesson))
+        self._renamed = [each for each in renamed if each not in self._usual and not each.is_template]
+        self._templates_here = [each for each in self._candidates(_templates_around(lesson)) if each.is_template]
+        installed = [] if lesson.own else [relative_to_cwd(lesson.folder / FILE)]
+        self._installed = self._candidates(installed)
+        listed = [file for file, entry in entries.items() if entry.lesson == lesson.name]
+        self._listed = self._candidates(map(relative_to_cwd, listed))
+
+    def _candidates(self, files: Iterable[Path]) -> list[Candidate]:
+        """The files that exist. Each has one candidate, under the first path by which it was found."""
+        candidates = []
+        for file in map(self._after_move, filter(os.path.isfile, files)):
+            path = file.resolve()
+            if path not in self._by_path:
+                self._by_path[path] = Candidate(Workbook(self._lesson, file), self._entries.get(path, Entry()))
+            candidates.append(self._by_path[path])
+        return list(dict.fromkeys(candidates))
+
+    def _after_move(self, file: Path) -> Path:
+        """The file in which the work has gone on, if this one was once read-only."""
+        moved_to = self._entries.get(file.resolve(), Entry()).moved_to
+        return Path(moved_to) if os.path.isfile(moved_to) else file
+
+    # -- all files -----------------------------------------------------------------------------------------------------
+
+    @property
+    def written(self) -> list[Workbook]:
+        """Every file with work, whether it counts or not."""
+        books = [each.book for each in self._by_path.values() if each.is_written]
+        for file, entry in self._entries.items():
+            if entry.lesson == self._lesson.name and entry.moved_to and _is_newer(file, entry.moved_to):
+                books.append(Workbook(self._lesson, file))  # The learner has returned to a file that was read-only.
+        return books
+
+    @property
+    def other_folders(self) -> list[Workbook]:
+        """The copies in which a step would work if the learner named them."""
+        graded = [each for each in self._listed if not each.is_template and not each.is_own_copy and each.is_written]
+        return [each.book for each in dict.fromkeys([*self._renamed, *graded]) if each not in self._usual]
+
+    # -- the choice ----------------------------------------------------------------------------------------------------
+
+    def best(self, *, to_write: bool, with_templates: bool = True) -> Workbook | None:
+        """The file that counts. If none has any work, that is an untouched copy, or else None."""
+        others = [each for each in self._by_path.values() if each not in self._usual and each.book.started]
+        if len(self._usual) == 1 and not others:
+            return self._usual[0].book  # This is the common case, which needs no look at the answers.
+        templates = self._with_work(self._templates_here) if with_templates else []
+        own_copies = self._with_work(each for each in self._listed if each.is_own_copy)
+
+        copies = self._with_work(self._usual)[:1] or [each for each in own_copies if each in self._renamed]
+        if not copies and not own_copies:
+            copies = self._with_work(self._likely_renamed(to_write=to_write))
+        if templates and not copies:
+            copies = own_copies  # A step may have taken the template's answers into a copy that is far from here.
+        if copies or templates:
+            return self._furthest([*copies, *templates])
+
+        known = own_copies + (self._with_work(self._installed) if with_templates else [])
+        graded = [each for each in self._listed if not each.is_own_copy]
+        if not to_write:
+            known += self._with_work(graded)
+        elif with_templates and not known:  # A step only reads a template, to take its answers along.
+            known = self._with_work(each for each in graded if each.is_template)
+        return self._furthest(known) if known else self._untouched_copy()
+
+    def _likely_renamed(self, *, to_write: bool) -> list[Candidate]:
+        """A single folder of another name is probably the learner's, but several may be those of a whole class."""
+        without_solutions = [each for each in self._renamed if not each.book.exercise.with_name(SOLUTIONS).exists()]
+        if to_write or len(without_solutions) == 1:
+            return without_solutions if len(without_solutions) == 1 else []
+        return self._renamed if len(self._renamed) == 1 else [each for each in self._renamed if each in self._listed]
+
+    def _untouched_copy(self) -> Workbook | None:
+        started = [each for each in self._listed if each.is_own_copy]
+        started.sort(key=lambda each: (each not in self._renamed, -each.saved_at))
+        copies = [each.book for each in (*self._usual, *started, *self._likely_renamed(to_write=True))]
+        writable = [book for book in copies if is_writable(book.exercise)]
+        return next(iter(writable or copies), None)
+
+    def _with_work(self, candidates: Iterable[Candidate]) -> list[Candidate]:
+        return [each for each in candidates if each.is_written or self._is_just_reset(each)]
+
+    def _is_just_reset(self, candidate: Candidate) -> bool:
+        """A reset lasts until the learner saves work in another file."""
+        if candidate.entry.answers_before_reset is None:
+            return False
+        return not any(each.saved_at > candidate.saved_at and each.is_written for each in self._by_path.values())
+
+    def _furthest(self, candidates: Sequence[Candidate]) -> Workbook:
+        if len(candidates) == 1:
+            return candidates[0].book
+        best = max(candidates, key=self._how_far)
+        if not best.is_own_copy:
+            # A fresh backup is the later file, but must not take over from the copy that it was made of.
+            for own in (each for each in candidates if each.is_own_copy and each.is_written):
+                with suppress(BadInput):
+                    if best.is_written and not answers_only_in(best.book, own.book):
+                        return own.book
+        return best.book
+
+    def _how_far(self, candidate: Candidate) -> tuple[int, int]:
+        """How many answers a file has, and when it was saved. Every file of a project answers all of its stages."""
+        answers = len(answered_in(candidate.book))
+        if not candidate.is_template and self._is_just_reset(candidate):
+            # Otherwise an older file would bring back the very answers that the learner has given up.
+            answers = max(answers, candidate.entry.answers_before_reset or 0)
+        return answers, candidate.saved_at
+
+
+def is_writable(file: Path) -> bool:
+    """Whether a file may be replaced, which needs a new file beside it."""
+    if not file.exists():
+        return True  # Only the attempt can tell.
+    return os.access(file, os.W_OK) and os.access(file.parent, os.W_OK)
+
+
+def _is_newer(file: Path, other: str) -> bool:
+    with suppress(OSError):
+        return os.path.getmtime(file) > os.path.getmtime(other)
+    return False
+
+
+def _templates_around(lesson: Lesson) -> list[Path]:
+    """Where the lesson's template is if the working folder is in a repository."""
+    if lesson.own:
+        return []
+    with suppress(OSError):  # The working folder may have been deleted.
+        here = Path.cwd()
+        return [relative_to_cwd(above / "lessons" / lesson.name / FILE) for above in (here, *here.parents)]
+    return []
+
+
+def _copies_under_other_names(lesson: Lesson) -> list[Path]:
+    """The files of this lesson in subfolders of the working folder, such as week1/exercise.py."""
+    if lesson.own:
+        return []  # Beside an author's lesson, these would be the copies for the students.
+    copies = []
+    for file in map(Path, sorted(glob.glob(f"*/{FILE}"))):
+        with suppress(BadInput, OSError):
+            if file.parent.name != lesson.name and file.is_file() and named_in(file) == lesson.name:
+                copies.append(file)
+    return copies
