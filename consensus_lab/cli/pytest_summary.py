@@ -56,7 +56,7 @@ class PlainRunSummary:
     def pytest_sessionfinish(self) -> None:
         """Store what has passed and where, so that `learn list` and `learn pack` count it."""
         for tested in self._run.lessons.values():
-            if tested.book is None or not tested.tests:
+            if tested.book is None or self._config.option.collectonly:
                 continue
             folders = Folders.of_user()
             report = tested.on_whole_exercises()

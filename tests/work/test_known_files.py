@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 import zipfile
 from pathlib import Path
 
@@ -11,6 +12,7 @@ import pytest
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.installation import python_command
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
@@ -103,6 +105,15 @@ def test_each_way_of_grading_puts_the_file_on_the_list(words, home):
     invoke(*(word.format(file=book.exercise, folder=book.exercise.parent) for word in words))
     pack()
     assert packed() == book.text
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("selection", ["SendingCaller", "SendingCaller and success"], ids=["exercise", "one test"])
+def test_pytest_puts_the_file_on_the_list(selection, home):
+    book = solved(home / "week1" / PING.name, "SendingCaller", lesson=PING)
+    command = python_command("-m", "pytest", "-k", selection)
+    subprocess.run(command, cwd=book.exercise.parent, capture_output=True, check=True)
+    assert listed() == {book.exercise}
 
 
 @pytest.mark.long
