@@ -3,7 +3,8 @@
 The file has one JSON object on each line, and lines are only ever added. The first line names the format. Each further
 line is an *entry* with these fields:
 
-- "key" is a hash of the submission and of the grading options. An entry is reused only if both are still the same.
+- "key" is a hash of the submission, the grading options and the lesson's files. An entry is reused only if all of
+  these are still the same.
 - "row" has the student's result.
 - "failure" says what is wrong first, or is null.
 - "release" is the release that has graded it. Tests and points change between releases, and a whole class must be
@@ -18,14 +19,17 @@ import codecs
 import hashlib
 import json
 import os
+import re
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 from types import UnionType
 
 from consensus_lab import __version__
 from consensus_lab.classroom.submissions import Submissions
+from consensus_lab.grading.lessons import WRONG, Lesson, find_lesson
+from consensus_lab.grading.own_modules import imported_names
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.remembered import json_object
@@ -54,6 +58,10 @@ ROW_SCHEMA: Schema = {
 EXERCISE_SCHEMA: Schema = {"number": int, "exercise": str, "title": str, "status": str, "score": int | float}
 FAILURE_SCHEMA: Schema = {"item": str, "what": str}
 
+CODE_AND_STORIES = (".py", ".toml", ".txt")
+QUOTED_NAME = re.compile(r"""(?<=["'/])[^"'/\n]+(?=["'/])""")
+"""Matches each part of a path in a string, such as data and cases.json in "data/cases.json"."""
+
 
 class KeptResults:
     """The results that are stored in one file. Raises BadInput if the file has another format or a newer version."""
@@ -63,6 +71,7 @@ class KeptResults:
         self.common = common  # the grading options
         self._entries: dict[str, Row] = {}  # by student
         self._current_keys: dict[str, str] = {}  # by student, for the submissions as they are now
+        self._checksums: dict[str, str] = {"": ""}  # by lesson
 
         text = read_text(path, errors="replace") if os.path.exists(path) else ""
         if HEADER.startswith(text):
@@ -97,11 +106,14 @@ class KeptResults:
         return replace(submissions, files=ungraded)
 
     def _key_of(self, submission: Row) -> str:
-        """Hash everything that determines a grade: the student's file, the grading options, and any other files."""
+        """Hash everything that determines a grade: the student's files, the grading options, and the lesson."""
         options = sorted(self.common.items())  # the grading options, which all submissions have in common
         other_files = submission.get("beside", {})  # the texts of a project's further files
         text = submission.get("unreadable") or submission["text"]
-        inputs = json.dumps([text, options, *other_files.items()])
+        lesson = submission.get("lesson", "")
+        if lesson not in self._checksums:
+            self._checksums[lesson] = _checksum_of(lesson)
+        inputs = json.dumps([text, options, lesson, self._checksums[lesson], *other_files.items()])
         return hashlib.sha256(inputs.encode(errors="surrogatepass")).hexdigest()
 
     def tally(self) -> Tally:
@@ -129,6 +141,37 @@ class KeptResults:
             byte_order_mark = file.read(2)
             encoding = ENCODINGS.get(byte_order_mark, "utf-8")
             file.write(text.encode(encoding))  # in append mode, this goes to the end despite the seek
+
+
+def _checksum_of(name: str) -> str:
+    """Hash the files that decide the marks in a lesson, and in the lessons that it builds on."""
+    checksum = hashlib.sha256()
+    try:
+        lesson = find_lesson(name)
+        for each in (lesson, *map(find_lesson, lesson.uses)):
+            for file in _files_that_grade(each):
+                # Unlike the file on the disk, this has no answers that the teacher has tried in the template.
+                data = each.shipped_bytes(file)
+                checksum.update(repr((each.name, file, data)).encode())
+    except (BadInput, OSError) as error:  # Grading will report it, and that result holds until the error is gone.
+        checksum.update(ascii(error).encode())
+    return checksum.hexdigest()
+
+
+def _files_that_grade(lesson: Lesson) -> Iterator[str]:
+    """The code and the stories in a lesson's folder, and the other files and subfolders that its code names.
+
+    A teacher may run the sweep in that folder, so the rest may be the submissions and the sweep's own results.
+    """
+    entries = [entry for entry in sorted(lesson.folder.glob("[!.]*")) if not entry.name.startswith(Path(WRONG).stem)]
+    modules = [entry.name for entry in entries if entry.suffix == ".py" and entry.is_file()]
+    code = "\n".join(lesson.shipped_bytes(module).decode(errors="replace") for module in modules)
+    named = imported_names(code) | set(QUOTED_NAME.findall(code))
+    for entry in entries:
+        if entry.suffix in CODE_AND_STORIES or (entry.name in named and entry.suffix != ".md"):
+            for file in (entry, *sorted(entry.rglob("[!.]*"))):
+                if file.is_file() and file.suffix != ".pyc":
+                    yield file.relative_to(lesson.folder).as_posix()
 
 
 def _is_complete(entry: Row) -> bool:
