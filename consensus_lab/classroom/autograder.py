@@ -28,7 +28,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import python_name
 from consensus_lab.work.answers import Answers, Work
 from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.reader import opened
+from consensus_lab.work.course_files import is_course_secret
+from consensus_lab.work.reader import chosen_in, opened
 
 # By default Gradescope gives a container 768 MB, and ends it after ten minutes. Our own limits are lower, because they
 # fail only the affected tests and tell the student why, whereas Gradescope's end the whole grading.
@@ -41,7 +42,7 @@ STOPPED_EARLY = "Grading was stopped before the last lesson. Run the autograder 
 
 def answers_for(lesson: Lesson, work: Work) -> Answers:
     """The file to grade. A single Python file is taken whatever it looks like. Raises BadInput."""
-    if len(work.answers) == 1 and work.answers[0].archive is None:
+    if len(work.answers) == 1 and work.answers[0].archive is None and not work.repositories:
         return work.answers[0]
     return work.answers_to(lesson)
 
@@ -50,6 +51,7 @@ def copied(lesson: Lesson, submission: Path, folder: Path) -> Workbook:
     """Copy a file of answers into `folder`, with the Python files beside it and those of the lessons that it uses."""
     # A symbolic link is not accepted, because it could point to the hidden tests.
     siblings = {file.name: file for file in submission.parent.glob("*.py") if file.is_file() and not file.is_symlink()}
+    siblings = {name: file for name, file in siblings.items() if not is_course_secret(file)}
     other_files = companions(lesson, submission) | siblings
     for name, file in other_files.items():
         shutil.copyfile(file, folder / name)
@@ -78,7 +80,7 @@ def results(home: Path, assigned: str | Assignment, so_far: Callable[[str], None
     credit = Credit(seconds=SECONDS, closed=(metadata,))
     # Only teachers see what is printed below. Students see the returned text.
     try:
-        with opened(home / "submission", follows_links=False) as work:
+        with opened(chosen_in(home / "submission"), follows_links=False) as work:
             if isinstance(assigned, Assignment):
                 report = _report_on_units(assigned, work, credit, so_far)
                 text = gradescope(report)

@@ -31,6 +31,7 @@ from consensus_lab.work.archives import (
     shared_depth,
     unzip,
 )
+from consensus_lab.work.course_files import Layout
 
 MOODLE_NAME = r"(?P<name>.+?)(?:_(?P<number>\d+))?_assignsubmission_[a-z]+_?(?P<file>.*)(?P<end>)"
 """Matches ``Ada_17_assignsubmission_file_exercise.py``. The name and the number are those of a student or of a group,
@@ -89,7 +90,7 @@ class Downloads:
             if _is_unzipped_download(path):
                 self._copy_sorted(path, target)
             elif _is_zip_of_a_class(path):
-                allowance = Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS)
+                allowance = Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS, MOST_OF_A_CLASS)
                 unzip(path, target, allowance, lambda parts: self._sorted_path(parts, path, target), self.damaged)
             else:
                 return path
@@ -110,8 +111,12 @@ class Downloads:
         return text
 
     def _copy_sorted(self, download: Path, target: Path) -> None:
-        for file in sorted(filter(Path.is_file, download.rglob("*"))):
-            parts = list(file.relative_to(download).parts)
+        files = sorted(filter(Path.is_file, download.rglob("*")))
+        paths = {file: list(file.relative_to(download).parts) for file in files}
+        layout = Layout(paths.values())
+        for file, parts in paths.items():
+            if layout.is_course_code(parts):
+                continue
             destination = destination_for(target, self._sorted_path(parts, download, target))
             if destination:
                 shutil.copy2(file, destination)
@@ -161,11 +166,15 @@ def sorted_out(path: Path, target: Path) -> Path:
 
 
 def _is_zip_of_a_class(path: Path) -> bool:
-    """False for one student's zip: a pack, or the folder of a lesson as the site downloads it."""
+    """False for one student's zip: a pack, a repository, or the folder of a lesson as the site downloads it."""
     if not path.is_file():
         return False
     with suppress(*ZIP_ERRORS), zipfile.ZipFile(path) as archive:
         paths = [parts for parts in map(path_of_member, archive.infolist()) if parts]
+        visible_paths = [parts for parts in paths if not any(name.startswith(".") for name in parts)]
+        for repository in Layout(visible_paths).copies:
+            if len(repository) <= shared_depth(parts[:-1] for parts in visible_paths):  # It encloses all files.
+                return any(map(_match_download_name, repository))
         top_folders = {parts[0] for parts in paths}
         is_lesson_folder = len(top_folders) == 1 and [*top_folders, "test_exercise.py"] in paths
         is_from_download = any(_match_download_name(part) for parts in paths for part in parts)

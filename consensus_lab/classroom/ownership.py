@@ -3,6 +3,7 @@
 **A row has the points and the time of one submission, and every file is accounted for.**
 
 1. A *submission* is a pack, an export, a student's folder or a single file. Its gaps are never filled from another one.
+   A whole repository is one student's folder, and so is a lessons/.
 2. It belongs to its uploader in Moodle or Canvas, or else to the student of the class list after whom its file or
    folder is named, or else to the student in its pack.json. Without any of these, it keeps the name of its file.
    A group's pack stays the group's if its file is named after a member.
@@ -37,7 +38,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_name
 from consensus_lab.work.answers import Answers, Work, is_named_exercise
 from consensus_lab.work.archives import ABOUT, LIBRARY_FOLDERS
-from consensus_lab.work.packs import ONE_LESSON
+from consensus_lab.work.course_files import is_copy_of_course, is_course_file
+from consensus_lab.work.packs import ANSWERS, ONE_LESSON
 from consensus_lab.work.reader import may_be_work, read_work
 
 NAME_ENDING = re.compile(r"(\.json)?\.\w+$", re.IGNORECASE)  # Windows may have added .txt to the name of an export.
@@ -88,7 +90,7 @@ class Collector:
 
     def add_path(self, path: Path) -> None:
         """Add a student's file, or the folder of a class. Raises BadInput."""
-        if path.is_file():
+        if path.is_file() or is_copy_of_course(path):
             self._add_entry(path)
             return
         if not path.is_dir():
@@ -97,6 +99,8 @@ class Collector:
         damaged = {_entry_of(file, path) for file in self.downloads.damaged if file.is_relative_to(path)}
         if path / ABOUT in entries:
             entries -= self._add_unzipped_pack(path)
+        if path / ANSWERS in entries:  # It is a lesson's folder.
+            entries -= {entry for entry in entries if python_name(entry) and is_course_file(entry)}
         for entry in sorted(entries | damaged):
             if entry in damaged or entry.is_dir() or may_be_work(entry):
                 self._add_entry(entry)
@@ -192,7 +196,15 @@ class Collector:
         folder = work.source
         if not os.path.isdir(folder) or folder in self.downloads.uploaders or self._is_listed(_name_of(folder)):
             return False
-        if any(_source_of(each) == folder for each in work.answers):
+        if is_copy_of_course(folder) or any(_source_of(each, work) == folder for each in work.answers):
+            return False
+        if work.repositories and self._names_a_student(_name_of(folder)):  # A pack may lie beside the repository.
+            return False
+        for repository in work.repositories:
+            if any(map(self._names_a_student, repository.relative_to(folder).parts)):
+                return True
+        repositories = {work.repository_of(each) for each in work.answers}
+        if len(repositories) == 1 and None not in repositories:  # The packs and names in it are its one student's.
             return False
         for each in work.answers:
             inner_names = each.shown.relative_to(folder).parts
@@ -204,6 +216,11 @@ class Collector:
 
     def _is_listed(self, name: str) -> bool:
         return len(students_called(name, self.students)) == 1
+
+    def _names_a_student(self, file_name: str) -> bool:
+        name = NAME_ENDING.sub("", file_name)
+        mention = mention_in(name, self.students)
+        return self._is_listed(name) or bool(mention and mention.has_name and mention.has_id)
 
     def _student_of(self, entry: Path, name_in_pack: str = "") -> str:
         # If the file's name and the pack agree, the pack's name is used: it is as it was typed, or it is their group's.
@@ -322,12 +339,15 @@ def _entry_of(file: Path, folder: Path) -> Path:
     return folder.joinpath(*file.relative_to(folder).parts[:1])
 
 
-def _source_of(answers: Answers) -> Path:
-    """The pack, export or folder of lessons that a file belongs to. A loose file is its own source."""
+def _source_of(answers: Answers, work: Work) -> Path:
+    """The pack, export, repository or folder of lessons that a file belongs to. A loose file is its own source."""
     if answers.pack is not None:
         return answers.pack.shown
     if answers.archive is not None and answers.archive.export is not None:
         return answers.archive.shown
+    repository = work.repository_of(answers)
+    if repository is not None:
+        return repository
     folder = answers.shown.parent
     if folder.name == answers.lesson:
         return folder.parent
@@ -338,7 +358,7 @@ def _parts_of(work: Work, *, is_upload: bool) -> list[Submission]:
     """Divide the work in an entry by its sources, so that it is clear in each part which file counts for a lesson."""
     by_source: dict[Path, Work] = {}
     for answers in work.answers:
-        source = _source_of(answers)
+        source = _source_of(answers, work)
         is_single_upload = is_upload and answers.shown.parent == work.source
         if is_single_upload or not source.is_relative_to(work.source):
             source = answers.shown

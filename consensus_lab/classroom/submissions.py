@@ -142,6 +142,8 @@ def _listed(collector: Collector, assigned: Collection[str]) -> Submissions:
 
 def _files_to_grade(work: Work, assigned: Collection[str]) -> list[Answers | Unreadable]:
     lessons = [name for name in work.lessons if name in ("", *assigned)] if assigned else work.main_lessons
+    if not assigned and all(each.is_template and each.is_untouched for each in work.answers):
+        lessons = lessons[:1]  # One row is enough to show that a student's lessons/ has no answer.
     unreadable = [Unreadable(file, reason) for file, reason in work.unreadable.items()]
     return [*(work.versions(lesson)[0] for lesson in lessons), *unreadable]
 

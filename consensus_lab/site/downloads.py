@@ -37,8 +37,8 @@ ENGINES = {
         turns.__init__ turns.file_format turns.files turns.roles
         steps.path steps.units
         work.__init__ work.archives work.exports work.merging work.packs work.progress work.reader
-        work.ancestry work.answers work.loading_check work.moving_answers work.written
-        steps.earlier_work steps.exercise_code
+        work.ancestry work.answers work.course_files work.loading_check work.moving_answers work.written
+        steps.earlier_work steps.exercise_code old_versions.course_files
         old_versions.blanks old_versions.starts old_versions.project_search old_versions.failure_messages
         grading net check.lint old_versions.single_call site.browser.grading site.browser.lesson_boards
         check.fuzz.adversary check.fuzz.duel check.fuzz.relay check.fuzz.scene check.fuzz.storms

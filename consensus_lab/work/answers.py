@@ -19,12 +19,14 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.old_versions.course_files import is_earlier_starting_code
 from consensus_lab.scenarios.user_files import python_name, read_text
 from consensus_lab.work.exports import Export
 from consensus_lab.work.packs import SEVERAL_LESSONS, TIME, About
 from consensus_lab.work.written import is_untouched
 
 AMBIGUOUS = "there are several files for lesson {lesson}, and it is not clear which one counts: {files}"
+UNKNOWN_LESSONS = "none of these files says which lesson it belongs to, so it is not clear which one counts: {files}"
 
 
 class Precedence(NamedTuple):
@@ -34,6 +36,7 @@ class Precedence(NamedTuple):
     archives_around: int  # An archive is usually an earlier copy of the files beside it.
     has_other_name: bool  # than exercise.py
     is_in_other_folder: bool  # than the one that is named after its lesson
+    is_behind_template: bool
     depth: int
 
 
@@ -64,6 +67,8 @@ class Answers:
     depth: int = 0  # the number of folders above it in the student's work
     archive: Archive | None = None
     pack: Pack | None = None
+    is_template: bool = False  # whether it is the exercise.py in a lesson's own folder, such as lessons/03_paxos
+    is_behind_template: bool = False  # whether it is a copy in a repository whose template has got further
 
     @property
     def book(self) -> Workbook:
@@ -85,7 +90,7 @@ class Answers:
     def is_untouched(self) -> bool:
         """Whether it has nothing but the lesson's blanks and the faulty rules with which its steps begin."""
         try:
-            return is_untouched(self.book)
+            return is_untouched(self.book) or is_earlier_starting_code(read_text(self.file), self.lesson)
         except BadInput:
             return False
 
@@ -116,6 +121,7 @@ class Answers:
             archives_around=self.archive.nesting + 1 if self.archive else 0,
             has_other_name=not is_named_exercise(self.file),
             is_in_other_folder=self.depth > 0 and self.file.parent.name != self.lesson,
+            is_behind_template=self.is_behind_template,
             depth=self.depth,
         )
 
@@ -129,6 +135,8 @@ class Work:
     unreadable: dict[Path, str] = field(
         default_factory=dict
     )  # by the file's name for people: a sentence with the cause
+    repositories: list[Path] = field(default_factory=list)  # by their names for people; a lone lessons/ is one, too
+    has_course_files: bool = False
 
     @property
     def troubles(self) -> list[str]:
@@ -149,6 +157,10 @@ class Work:
         used = {name for lesson in course() if lesson.name in names for name in lesson.uses}
         listed = {each.lesson for each in self.answers if each.is_from_all_lessons}
         return [name for name in names if name in listed or name not in used]
+
+    def repository_of(self, answers: Answers) -> Path | None:
+        around = [folder for folder in self.repositories if answers.shown.is_relative_to(folder)]
+        return max(around, key=lambda folder: len(folder.parts), default=None)
 
     def versions(self, lesson: str) -> list[Answers]:
         """The files for a lesson that differ from each other, in the order of their precedence."""
@@ -173,7 +185,7 @@ class Work:
         candidates = self.likeliest(lesson)
         if len(candidates) > 1:
             files = tr(", ").join(str(each.shown) for each in candidates[:5])
-            raise BadInput(tr(AMBIGUOUS, lesson=lesson or "?", files=files))
+            raise BadInput(tr(AMBIGUOUS, lesson=lesson, files=files) if lesson else tr(UNKNOWN_LESSONS, files=files))
         return candidates[0] if candidates else None
 
     def answers_to(self, lesson: Lesson) -> Answers:

@@ -1,7 +1,7 @@
 """Extracts the files that matter from a zip, within limits.
 
 Only Python files, archives and stored progress are written, in small pieces and under names that are made here. So a
-malicious zip can neither fill the memory nor write outside its folder.
+malicious zip can neither fill the memory nor write outside its folder. The course's own code stays in the zip.
 """
 
 from __future__ import annotations
@@ -22,13 +22,18 @@ from consensus_lab.grading.workbook import PRIVATE
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import decoded, python_name
+from consensus_lab.work.course_files import LANDMARKS, LESSON_FOLDER, Layout, has_name_of_course_file
 
 MOST_OF_A_STUDENT = 5_000_000
 """The bytes of Python files that one student's work may have, in whatever form it comes."""
+MOST_BESIDES = 100_000_000
+"""The bytes that may be unzipped besides: the lessons' tests and solutions, and inner zips, whose files count later."""
 MOST_OF_EXPORTS = 40_000_000
 """The bytes of the site's export, which also has all earlier versions. That is more than a browser stores."""
 MOST_FILES = 20_000
 """The number of files that one student's folder or zip may have, apart from installed libraries."""
+MOST_FILES_WITH_COURSE = 100_000
+"""The same for a folder, including the course's own files. These have to be listed before they can be recognized."""
 TOO_LARGE = "it is too large when unzipped: the limit is {megabytes} MB of Python files and packs"
 TOO_MANY = "it has more than {count:,} files"
 
@@ -53,7 +58,9 @@ class Allowance:
     most_code: int = MOST_OF_A_STUDENT
     most_exports: int = MOST_OF_EXPORTS
     most_files: int = MOST_FILES
+    most_besides: int = MOST_BESIDES
     _code: int = 0
+    _besides: int = 0
     _exports: int = 0
     _files: int = 0
 
@@ -62,6 +69,11 @@ class Allowance:
         self._code += size
         if self._code > self.most_code:
             raise BadInput(tr(TOO_LARGE, megabytes=self.most_code // 1_000_000))
+
+    def count_besides(self, size: int) -> None:
+        self._besides += size
+        if self._besides > self.most_besides:
+            raise BadInput(tr(TOO_LARGE, megabytes=self.most_besides // 1_000_000))
 
     def count_export(self, size: int) -> None:
         self._exports += size
@@ -110,7 +122,10 @@ def unzip(
         paths = {member: path_of_member(member) for member in archive.infolist()}
         paths = {member: parts for member, parts in paths.items() if parts and LIBRARY_FOLDERS.isdisjoint(parts)}
         enclosing_depth = shared_depth(parts[:-1] for parts in paths.values())
+        layout = Layout(paths.values())
         for member, parts in paths.items():
+            if layout.is_course_code(parts):
+                continue
             new_parts = sort(parts)
             if new_parts == parts:
                 new_parts = parts[enclosing_depth:]
@@ -127,6 +142,9 @@ def unzip(
 def _admit(archive: zipfile.ZipFile, member: zipfile.ZipInfo, parts: list[str], allowance: Allowance) -> bool:
     """Count a file before it is extracted. Return False for a JSON file that is none of ours."""
     allowance.count_file()
+    if has_name_of_course_file(parts[-1]) or has_zip_name(Path(parts[-1])):
+        allowance.count_besides(member.file_size)
+        return True
     if not has_json_name(Path(parts[-1])) or parts[-1] == ABOUT or PRIVATE in parts:
         allowance.count_code(member.file_size)
         return True
@@ -159,9 +177,7 @@ def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
 
     Of a skipped file, only the topmost folder is created. So a report can name a student who has sent only an essay.
     """
-    is_progress = list(parts[-2:]) == [PRIVATE, "state.json"]
-    checked_parts = parts[:-2] if is_progress else parts
-    is_hidden = any(part.strip().startswith(".") for part in checked_parts)  # This also rejects "..".
+    is_hidden = any(part.strip().startswith(".") for part in _without_progress(parts))  # This also rejects "..".
     if is_hidden or not LIBRARY_FOLDERS.isdisjoint(parts):
         return None
     safe_parts = [safe_name(part) for part in parts]
@@ -171,11 +187,21 @@ def destination_for(target: Path, parts: Sequence[str]) -> Path | None:
         file_number = len(os.listdir(file.parent)) + 1
         file = file.with_name(file.name.replace(".", f" (file {file_number}).", 1))
 
-    if python_name(file) or has_zip_name(file) or has_json_name(file):
+    if python_name(file) or has_zip_name(file) or has_json_name(file) or file.name in LANDMARKS:
         file.parent.mkdir(parents=True, exist_ok=True)
         return file
     (target / safe_parts[0]).mkdir(parents=True, exist_ok=True)
     return None
+
+
+def _without_progress(parts: Sequence[str]) -> Sequence[str]:
+    """The folder whose stored progress a file is. Any other file's path is returned whole."""
+    match parts:
+        case [*folder, hidden, "state.json"] if hidden == PRIVATE:
+            return folder
+        case [*repository, hidden, lesson, "state.json"] if hidden == PRIVATE and LESSON_FOLDER.fullmatch(lesson):
+            return repository  # The progress of answers in lessons/ is kept at its top.
+    return parts
 
 
 def _extract(archive: zipfile.ZipFile, member: zipfile.ZipInfo, destination: Path) -> None:

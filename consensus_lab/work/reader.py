@@ -1,7 +1,8 @@
 """Finds a student's answers in a file, a lesson's folder, a folder of lessons, a pack, or the site's zip or export.
 
 Students hand in all sorts of things, so there may be several files for one lesson. The reader keeps them all, and
-`work.answers` decides which one counts.
+`work.answers` decides which one counts. It passes over the course's own files (`work.course_files`), and over untouched
+templates unless there is nothing else.
 """
 
 from __future__ import annotations
@@ -12,9 +13,10 @@ import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
+from itertools import filterfalse
 from pathlib import Path
 
-from consensus_lab.grading.lessons import DEFINED, WRONG, is_secret, lesson_of, recognized, template_of
+from consensus_lab.grading.lessons import DEFINED, SOLUTIONS, is_secret, lesson_of, recognized, template_of
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.language.bad_input import BadInput
@@ -23,13 +25,15 @@ from consensus_lab.scenarios.user_files import python_name, read_at_most, read_t
 from consensus_lab.work import archives
 from consensus_lab.work.answers import Answers, Archive, Pack, Work, is_named_exercise
 from consensus_lab.work.archives import ABOUT, HEAD, LIBRARY_FOLDERS, ZIP_ERRORS, Allowance
+from consensus_lab.work.course_files import Layout, is_course_file, is_course_secret
 from consensus_lab.work.exports import Export, files_of_record, read_export, write_files
 from consensus_lab.work.packs import ANSWERS, read_about, require_whole
+from consensus_lab.work.written import answered, steps_or_none
 
 DEEPEST_ARCHIVE = 3
 """How many archives may enclose each other, as with a pack in a zipped folder that was uploaded in a zip."""
 MENTIONS_COURSE = re.compile(r"consensus_lab|Lesson \d\d_")
-TESTS = ("test_exercise.py", "conftest.py")
+ONLY_OF_THE_COURSE = "{path} has no exercise.py, and its other Python files are those of the course"
 
 
 @contextmanager
@@ -39,6 +43,8 @@ def opened(path: Path, *, follows_links: bool = True) -> Iterator[Work]:
         work = read_work(path, Path(scratch), follows_links=follows_links)
         if not work.answers:
             nothing = tr("{path} has no exercise.py, and no other Python file", path=path)
+            if work.has_course_files:
+                nothing = tr(ONLY_OF_THE_COURSE, path=path)
             raise BadInput(work.troubles[0] if work.troubles else nothing)
         yield work
 
@@ -53,7 +59,17 @@ def read_work(path: Path, scratch: Path, *, follows_links: bool = True) -> Work:
             reader.read_archive(path, path, nesting=0)
         else:
             reader.read_file(path)
-    return reader.work
+    work = reader.work
+    work.answers = [each for each in work.answers if not (each.is_template and each.is_untouched)] or work.answers
+    return work
+
+
+def chosen_in(uploads: Path) -> Path:
+    """The path to read for a folder of uploaded files. A solution that comes alone was picked, as if by its name."""
+    match list(uploads.glob("*")):
+        case [file] if is_secret(file.name) and python_name(file) and file.is_file() and not file.is_symlink():
+            return file
+    return uploads
 
 
 def is_archive(file: Path) -> bool:
@@ -164,7 +180,8 @@ class _Reader:
 
     def read_folder(self, root: Path, shown_root: Path, archive: Archive | None, nesting: int) -> None:
         """Take the files of answers, and all archives. One bad file does not hide the rest."""
-        files = self._files_below(root, is_counted=archive is not None)
+        files, layout = self._files_below(root, is_counted=archive is not None)
+        self.work.repositories += [shown_root.joinpath(*folder) for folder in sorted(layout.copies)]
         packs = _packs_among(files, root, shown_root)
         sure: list[Answers] = []
         doubtful: list[Answers] = []
@@ -175,13 +192,16 @@ class _Reader:
                 with _naming(shown):
                     if _is_packed_work(file):
                         self.read_archive(file, shown, nesting)
-                    elif python_name(file) and not _is_course_material(file):
+                    elif python_name(file) and is_course_file(file):
+                        self.work.has_course_files = True
+                    elif python_name(file):
                         answers = _in_its_pack(self._read_python(file, shown, len(relative.parts) - 1, archive), packs)
+                        answers = replace(answers, is_template=_is_template(file, root, layout))
                         if not _is_module(answers):
                             (sure if _surely_has_answers(answers) else doubtful).append(answers)
             except BadInput as error:
                 self.work.unreadable[shown] = str(error)
-        self.work.answers += sure
+        self.work.answers += _compared_with_templates(sure)
         if doubtful and not any(each.shown.is_relative_to(shown_root) for each in self.work.answers):
             self.work.answers += _last_resort(doubtful)
 
@@ -193,25 +213,59 @@ class _Reader:
         lesson = recognized(file) if may_be_answers else ""
         if lesson and archive is None:
             self._count(file)
+        if archive is not None and is_secret(file.name):  # When it was unzipped, it passed for the course's.
+            self._allowance.count_code(file.stat().st_size)
         return Answers(file, lesson, shown, depth, archive)
 
-    def _files_below(self, root: Path, *, is_counted: bool) -> list[Path]:
-        """The visible files, without installed libraries. Links to folders are not followed."""
-        files = []
+    def _files_below(self, root: Path, *, is_counted: bool) -> tuple[list[Path], Layout]:
+        """The visible files, without installed libraries and the course's code. Links to folders are not followed."""
+        listing = Allowance(most_files=archives.MOST_FILES_WITH_COURSE)
+        paths = []
         for folder, subfolders, names in os.walk(root):
             subfolders[:] = sorted(name for name in subfolders if name[0] != "." and name not in LIBRARY_FOLDERS)
+            folder_parts = Path(folder).relative_to(root).parts
             for name in sorted(names):
-                if not is_counted:
-                    self._allowance_of_folder.count_file()
-                file = Path(folder, name)
-                if name[0] != "." and os.path.isfile(file) and (self._follows_links or not file.is_symlink()):
-                    files.append(file)
-        return files
+                listing.count_file()
+                paths.append((*folder_parts, name))
+
+        layout = Layout(paths)
+        files = []
+        for parts in filterfalse(layout.is_course_code, paths):
+            if not is_counted:
+                self._allowance_of_folder.count_file()
+            file = root.joinpath(*parts)
+            if file.name[0] != "." and os.path.isfile(file) and (self._follows_links or not file.is_symlink()):
+                files.append(file)
+        return files, layout
 
 
-def _is_course_material(file: Path) -> bool:
-    """Whether a file is a lesson's tests, or a solution in the folder of its author."""
-    return file.name in TESTS or (is_secret(file.name) and file.with_name(WRONG).exists())
+def _is_template(file: Path, root: Path, layout: Layout) -> bool:
+    if file.name != ANSWERS:
+        return False
+    is_in_lessons = file.parent != root and file.parents[1].relative_to(root).parts in layout.lesson_folders
+    solution = file.with_name(SOLUTIONS)
+    return is_in_lessons or (solution.is_file() and is_course_secret(solution))
+
+
+def _compared_with_templates(files: list[Answers]) -> list[Answers]:
+    """Mark each copy at the top of a repository if its student has got further in lessons/."""
+    templates = {each.file: each for each in files if each.is_template}
+    compared = []
+    for each in files:
+        template = templates.get(each.file.parent.parent / "lessons" / each.lesson / ANSWERS)
+        is_behind = template is not None and _how_far(each) < _how_far(template)
+        compared.append(replace(each, is_behind_template=True) if is_behind else each)
+    return compared
+
+
+def _how_far(answers: Answers) -> tuple[bool, int, float]:
+    """Whether a file has any work, how many answers it has, and when it was saved."""
+    try:
+        lesson = answers.book.lesson
+        count = len(answered(read_text(answers.file), lesson, steps_or_none(lesson)))
+    except BadInput:
+        count = 0  # Whoever grades the file says what is wrong with it.
+    return not answers.is_untouched, count, answers.file.stat().st_mtime
 
 
 def _packs_among(files: list[Path], root: Path, shown_root: Path) -> dict[Path, Pack]:

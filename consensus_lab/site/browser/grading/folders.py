@@ -24,11 +24,12 @@ from consensus_lab.steps.earlier_work import EarlierFile, filler_of
 from consensus_lab.work.ancestry import Fingerprint
 from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
+from consensus_lab.work.course_files import is_course_secret
 from consensus_lab.work.exports import Record, files_of_record, write_files
 from consensus_lab.work.loading_check import check_by_loading
 from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, ancestors_of_a_copy, name_of_pack, pack, pack_lessons
 from consensus_lab.work.progress import cost_of_half_written, half_written_notes
-from consensus_lab.work.reader import read_work
+from consensus_lab.work.reader import chosen_in, read_work
 
 Json = dict[str, Any]
 
@@ -160,6 +161,7 @@ def unpacked(workbook: Workbook, chosen: dict[str, str]) -> Json:
         for answers in filter(None, map(work.chosen, filter(None, work.lessons))):
             folder = answers.file.parent
             modules = [file for file in sorted(folder.glob("*.py")) if file.name not in {answers.file.name, *FILES}]
+            modules = [file for file in modules if not is_course_secret(file)]
             files = {ANSWERS: answers.file} | {file.name: file for file in modules if MODULE.fullmatch(file.name)}
             # A copy of another lesson's file would hide later work on that lesson.
             left_out = set(map(handed_in_as, work.lessons))
@@ -186,7 +188,7 @@ def _uploaded(chosen: dict[str, str]) -> Iterator[Work]:
                 file.write_bytes(b64decode(data))
         try:
             with tempfile.TemporaryDirectory() as scratch:
-                work = read_work(root, Path(scratch))
+                work = read_work(chosen_in(root), Path(scratch))
                 if not work.answers:
                     nothing = tr("There is no Python file in it. Choose your exercise.py, its folder, or a zip of it.")
                     raise BadInput(work.troubles[0] if work.troubles else nothing)
