@@ -131,6 +131,8 @@ class Downloads:
         if match is None or parts[-1].startswith("._"):  # macOS leaves such files on foreign disks.
             return parts
         depth = parts.index(match.string) + 1
+        if any(name.startswith(".") for name in parts[1 : depth - 1]):
+            return parts  # It is in a student's .git or .venv, and fits the pattern by chance.
         folder = self._folder_of(_uploader_of(match, self.students), target)
         if match.groupdict().get("late"):
             self.late.add(folder)
