@@ -28,8 +28,8 @@ from types import UnionType
 
 from consensus_lab import __version__
 from consensus_lab.classroom.submissions import Submissions
+from consensus_lab.grading.exercise_text import imported_names
 from consensus_lab.grading.lessons import WRONG, Lesson, find_lesson
-from consensus_lab.grading.own_modules import imported_names
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.remembered import json_object

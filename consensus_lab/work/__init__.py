@@ -1,6 +1,7 @@
 """A student's work: where it is, the forms in which it travels, and which part of it a teacher has assigned.
 
 - `reader` finds the answers in a file, a folder or an archive. Every command that takes a student's work uses it.
+- `course_files` tells the course's own files from a student's, when both come in one folder.
 - `answers` decides which of several files counts, and `written` tells written work from an untouched copy.
 - `archives`, `packs` and `exports` know the formats: any zip, the file to hand in, and the site's export.
 - `folders` finds a lesson's folder by the lesson's name, and `opening` turns a command's argument into a workbook.

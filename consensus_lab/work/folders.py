@@ -6,7 +6,7 @@ nothing.**
 
 To keep this promise, every grading goes through `Folders.remember_grading`, which puts the file on the list in
 `work.known_files`. `work.search` picks one file for each lesson, and a pack names the rest: `answers_elsewhere` and
-`missing`. `work.reader` tells the course's files from a student's.
+`missing`. `work.course_files` tells the course's files from a student's.
 
 Only a reset changes a template, lessons/NAME/exercise.py. A step, `learn` and `learn start` take its answers into a
 copy, and any other command that would change it is refused.

@@ -28,7 +28,7 @@ from consensus_lab.work.archives import ABOUT, HEAD, LIBRARY_FOLDERS, ZIP_ERRORS
 from consensus_lab.work.course_files import Layout, is_course_file, is_course_secret
 from consensus_lab.work.exports import Export, files_of_record, read_export, write_files
 from consensus_lab.work.packs import ANSWERS, read_about, require_whole
-from consensus_lab.work.written import answered, steps_or_none
+from consensus_lab.work.written import answered_in
 
 DEEPEST_ARCHIVE = 3
 """How many archives may enclose each other, as with a pack in a zipped folder that was uploaded in a zip."""
@@ -261,8 +261,7 @@ def _compared_with_templates(files: list[Answers]) -> list[Answers]:
 def _how_far(answers: Answers) -> tuple[bool, int, float]:
     """Whether a file has any work, how many answers it has, and when it was saved."""
     try:
-        lesson = answers.book.lesson
-        count = len(answered(read_text(answers.file), lesson, steps_or_none(lesson)))
+        count = len(answered_in(answers.book))
     except BadInput:
         count = 0  # Whoever grades the file says what is wrong with it.
     return not answers.is_untouched, count, answers.file.stat().st_mtime

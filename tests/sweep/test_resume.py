@@ -13,7 +13,7 @@ from consensus_lab.sweep.resume import KeptResults
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Tally, Work
 from tests.cli.test_commands import invoke
-from tests.conftest import REPO
+from tests.shipped_lessons import copy_lessons
 from tests.sweep.test_class_results import elsewhere  # noqa: F401 - a fixture
 
 
@@ -53,11 +53,19 @@ def extend(file: Path, line: str = "# changed") -> None:
     ],
 )
 def test_a_change_in_a_built_in_lesson(lesson: str, file: str, matters: bool, monkeypatch: pytest.MonkeyPatch):
-    home = shutil.copytree(REPO / "lessons", Path("lessons").absolute(), ignore=shutil.ignore_patterns("__pycache__"))
+    home = copy_lessons(Path("lessons").absolute())
     monkeypatch.setattr(lessons_module, "HOMES", (home,))
     hand_in(lesson)
     extend(home / file)
     assert (is_graded(), is_graded()) == (matters, False)
+
+
+def test_an_answer_that_the_teacher_tries_in_a_template_changes_no_mark(monkeypatch: pytest.MonkeyPatch):
+    home = copy_lessons(Path("lessons").absolute())
+    monkeypatch.setattr(lessons_module, "HOMES", (home,))
+    hand_in("03")
+    shutil.copy(home / "03_paxos" / "solution.py", home / "03_paxos" / "exercise.py")
+    assert not is_graded()
 
 
 def test_a_change_in_a_teachers_lesson_in_whose_folder_the_sweep_runs(monkeypatch: pytest.MonkeyPatch):
