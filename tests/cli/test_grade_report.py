@@ -13,7 +13,7 @@ from tests.cli.test_commands import invoke
 
 pytestmark = pytest.mark.long
 
-SHIPPED = (find_lesson("ping").folder / "exercise.py").read_text("utf-8")
+SHIPPED = find_lesson("ping").read("exercise.py")
 
 
 @pytest.mark.soak(in_ci=["zh"], covering="a report that is also translated")

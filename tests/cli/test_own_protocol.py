@@ -17,6 +17,7 @@ from consensus_lab.scenarios.descriptor import course_first
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.tui.opening import open_session
+from tests.shipped_lessons import copy_lesson
 
 FORGETFUL = """
 from my_raft import Server
@@ -276,7 +277,7 @@ def test_an_installed_lesson_keeps_a_name_that_the_course_took_later(
 ) -> None:
     monkeypatch.delitem(sys.modules, "raft_lessons", raising=False)
     for each in (folder, "42_paxos"):
-        shutil.copytree(lessons()[0].folder, here / "raft_lessons" / each)
+        copy_lesson(lessons()[0], here / "raft_lessons" / each)
     offers("[consensus_lab.lessons]\nraft = raft_lessons\n")
     assert invoke("learn", "list").output.count(f"\n{folder} ") == 1
     assert find_lesson(name).folder == here / "raft_lessons" / folder

@@ -1,6 +1,5 @@
 """A project opens with what its first stage needs, and each passed stage leads to the next one's section."""
 
-import shutil
 from pathlib import Path
 
 import pytest
@@ -20,6 +19,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.site.handouts import page
 from tests.bench.projects_audit import Attempt
+from tests.shipped_lessons import copy_lesson
 
 PROJECTS = [lesson for lesson in lessons() if lesson.is_project]
 FIRST_COMMIT = """\
@@ -243,7 +243,7 @@ def test_no_listing_in_a_stages_section_wraps_in_80_columns(project: Lesson, lan
 
 
 def test_a_teachers_project_without_sections_grades_its_next_stage_at_once(tmp_path: Path):
-    folder = shutil.copytree(find_lesson("commit").folder, tmp_path / "teacher" / "40_mine")
+    folder = copy_lesson(find_lesson("commit"), tmp_path / "teacher" / "40_mine")
     (folder / "README.md").write_text("# Project: mine\n\nWrite it.\n", "utf-8")
     session = opened(Lesson(folder, own=True))
     assert session.reading is None

@@ -354,7 +354,7 @@ def test_the_next_command_names_the_graded_copy(here: Path):
 
 
 def test_a_file_alone_is_graded_by_the_lesson_it_names(here: Path):
-    shutil.copyfile(find_lesson(NAME).folder / "exercise.py", here / "mine.py")
+    shutil.copyfile(find_lesson(NAME).template, here / "mine.py")
     (here / "mine.py").write_text((here / "mine.py").read_text("utf-8") + "\ndef (\n", "utf-8")
     said = invoke(
         "grade", "mine.py", "--json", "a.json", "--report", "junit", "b.xml", "--report", "gradescope", "c.json"
@@ -386,7 +386,7 @@ def test_an_unknown_lesson_is_refused_with_a_sentence(here: Path, argument: str,
 
 
 def test_a_report_that_cannot_be_written_is_refused_with_a_sentence(here: Path):
-    shutil.copyfile(find_lesson(NAME).folder / "exercise.py", here / "mine.py")
+    shutil.copyfile(find_lesson(NAME).template, here / "mine.py")
     refused = invoke("grade", "mine.py", "--json", "no/such/folder/grade.json")
     assert refused.exit_code == 2
     assert "cannot write" in refused.stderr

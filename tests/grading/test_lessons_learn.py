@@ -49,7 +49,7 @@ def test_the_help_of_every_verb_has_an_example(verb: str):
 def test_a_started_lesson_is_the_shipped_one(book: Workbook):
     link = re.compile(rb"\[([^]]+)]\(\.\./\.\./site/pages/[^)]+\)")  # the chapters are not beside a student's folder
     for name in FILES:
-        shipped = (book.lesson.folder / name).read_bytes()
+        shipped = book.lesson.shipped_bytes(name)
         assert (book.exercise.parent / name).read_bytes() == link.sub(rb"*\1*", shipped)
 
 
@@ -106,7 +106,7 @@ def test_reset_asks_for_confirmation_and_keeps_backups(book: Workbook):
         assert invoke("learn", "reset", NAME, text="n\n").exit_code == 1
         assert "my own thoughts" in book.exercise.read_text("utf-8")
         assert invoke("learn", "reset", NAME, text="y\n").exit_code == 0
-        assert book.exercise.read_bytes() == (book.lesson.folder / "exercise.py").read_bytes()
+        assert book.exercise.read_bytes() == book.lesson.shipped_bytes("exercise.py")
         assert "my own thoughts" in (book.private / "backups" / f"exercise-{number}.py").read_text("utf-8")
 
 

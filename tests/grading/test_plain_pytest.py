@@ -3,7 +3,6 @@
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -15,6 +14,7 @@ from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.line_breaks import columns
+from tests.shipped_lessons import copy_lessons
 from tests.work.students import answer
 
 pytestmark = pytest.mark.long
@@ -128,7 +128,8 @@ def test_an_exercise_is_stored_as_passed_only_if_all_of_its_tests_ran():
 def test_a_blank_template_leads_to_the_answers():
     book = start(PING, Path(PING.name))
     book.write(PING.read("solution.py"))
-    ran = pytest_on(str(PING.folder), "-p", "no:cacheprovider")
+    copy_lessons(Path("lessons"))
+    ran = pytest_on(f"lessons/{PING.name}", "-p", "no:cacheprovider")
     *_, command = ran.stdout.splitlines()
     assert (ran.returncode, f"but in {PING.name}." in in_one_line(ran.stdout)) == (1, True)
     assert "pytest" in command
@@ -139,8 +140,7 @@ def test_a_blank_template_leads_to_the_answers():
 
 
 def test_a_pass_explains_its_missing_points_and_names_the_file_that_a_pack_would_leave_out():
-    shutil.copytree(PAXOS.folder, Path("lessons", PAXOS.name))
-    shutil.copy(PAXOS.folder.with_name("path.toml"), "lessons")
+    copy_lessons(Path("lessons"))
     solution = PAXOS.read("solution.py")
     needed = "deliver p1 -> a2 Prepare\n"
     with_needless_step = solution.replace(needed, f"{needed}deliver p1 -> a3 Prepare\n")
@@ -153,5 +153,6 @@ def test_a_pass_explains_its_missing_points_and_names_the_file_that_a_pack_would
 
 def test_a_template_and_its_copy_get_a_row_each():
     start(PING, Path(PING.name)).write(PING.read("solution.py"))
-    ran = pytest_on(str(PING.folder), PING.name, "-k", "SendingCaller", "-p", "no:cacheprovider")
+    copy_lessons(Path("lessons"))
+    ran = pytest_on(f"lessons/{PING.name}", PING.name, "-k", "SendingCaller", "-p", "no:cacheprovider")
     assert re.findall(r"^ *(\d+) of (\d+) ", ran.stdout, re.MULTILINE) == [("0", "2"), ("2", "2"), ("2", "4")]

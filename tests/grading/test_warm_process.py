@@ -1,6 +1,5 @@
 """A copy of the warm process grades like a new interpreter, and what one file does is gone for the next."""
 
-import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -18,6 +17,7 @@ from consensus_lab.grading.runner.warm_process import early_start, warm_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.catalogue import CHOSEN
 from tests.grading.warm import cold
+from tests.shipped_lessons import copy_lesson
 
 pytestmark = pytest.mark.long
 
@@ -84,8 +84,7 @@ def test_a_strict_grading_collects_the_tests_anew(tmp_path: Path, warm: Start):
 
 
 def test_tests_that_have_changed_are_collected_anew(tmp_path: Path, warm: Start):
-    shutil.copytree(LESSON.folder, tmp_path / LESSON.name)
-    lesson = Lesson(tmp_path / LESSON.name)
+    lesson = Lesson(copy_lesson(LESSON, tmp_path / LESSON.name))
     tests = "import pytest\n@pytest.mark.points(1)\ndef test_something_new(): pass"
     (lesson.folder / "test_exercise.py").write_text(tests, "utf-8")
     assert [result.name for result in grade_text(lesson, RIGHT, start=warm).results] == ["Something new"]

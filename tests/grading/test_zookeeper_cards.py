@@ -6,7 +6,6 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.tasks import RECIPE_LIMITS, available_calls, task_of
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.harm import _tests_with_whole_runs
 from consensus_lab.steps.methods import with_method
@@ -62,7 +61,7 @@ def test_exactly_the_recipes_are_told_what_the_simulator_lacks():
     assert [name for name in STEPS if "asyncio" in task(name)] == []
     for name in recipes:
         lesson, _ = STEPS[name]
-        assert "Watcher" in vars(load_module(lesson.folder / "exercise.py")), name
+        assert "Watcher" in vars(lesson.load_blanks()), name
 
 
 @pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)

@@ -18,16 +18,24 @@ from tests.conftest import REPO, needs
 from tests.packaging.readme_commands import Readme, grade_after_uv, grade_and_hand_in, open_the_screens
 from tests.packaging.test_foreign_pytest import foreign_pytest
 from tests.packaging.test_make import make
+from tests.shipped_lessons import copy_lessons
 from tests.tui.steps.terminal_learner import Learner
 
 pytestmark = pytest.mark.long
+
+
+def left_out(folder: str, names: list[str]) -> set[str]:
+    """Whoever runs the tests may have answered in lessons/, or in a copy such as 03_paxos/."""
+    with_answers = ("lessons", "[0-9][0-9]_*") if Path(folder) == REPO else ()
+    return shutil.ignore_patterns(".*", "__pycache__", *with_answers)(folder, names)
 
 
 @pytest.fixture(scope="module")
 def moved(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The folder after its move. make has not run there yet."""
     home = tmp_path_factory.mktemp("home")
-    download = shutil.copytree(REPO, home / "Downloads/the course", ignore=shutil.ignore_patterns(".*", "__pycache__"))
+    download = shutil.copytree(REPO, home / "Downloads/the course", ignore=left_out)
+    copy_lessons(download / "lessons")
     made = make("-C", str(download), "lab", "ARGS=--help", f"CANDIDATES={shlex.quote(sys.executable)}")
     assert made.returncode == 0, made.stderr
     # Python skips a .pth file that iCloud has marked as hidden. Linux has no such mark.

@@ -1,6 +1,5 @@
 """A pytest that belongs to another Python says which command grades the lesson, and prints no traceback."""
 
-import shutil
 import subprocess
 import sys
 import venv
@@ -12,8 +11,10 @@ from packaging.requirements import Requirement
 
 from consensus_lab.cli import main
 from consensus_lab.cli.new import TEMPLATES
+from consensus_lab.grading.lessons import find_lesson
 from tests.conftest import REPO
 from tests.packaging.test_wheel import link, required
+from tests.shipped_lessons import copy_lesson
 
 pytestmark = pytest.mark.long
 
@@ -37,7 +38,7 @@ def foreign(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture
 def home(tmp_path: Path) -> Path:
-    shutil.copytree(REPO / "lessons/03_paxos", tmp_path / "course/03_paxos")
+    copy_lesson(find_lesson("paxos"), tmp_path / "course/03_paxos")
     return tmp_path
 
 

@@ -61,6 +61,13 @@ def test_each_template_is_the_same_as_its_original():
     assert set(originals.values()) == set(original_file(REPO / "lessons" / "NAME").parent.glob("*.py"))
 
 
+def test_a_lessons_folder_has_no_file_that_the_lesson_does_not_use():
+    used = {lesson.folder / name for lesson in lessons() for name in lesson.files}
+    secrets = {file for lesson in lessons() for file in lesson.secrets}
+    present = {file for lesson in lessons() for file in lesson.folder.glob("[!._]*")}
+    assert present - used - secrets == set()
+
+
 def test_no_file_is_too_long_to_be_one_concept():
     assert {str(path): count for path, text in sources() if (count := text.count("\n")) > LONGEST_FILE} == {}
 

@@ -20,7 +20,7 @@ from tests.released.record import PUBLIC
 
 READ_BY_USERS = {
     "pages": ("README.md", "site/pages/*.md", "site/zh/*.md", "site/lessons/*.md"),
-    "exercises": ("lessons/*/exercise.py", "lessons/*/solution*.py", "lessons/*/conftest.py", "lessons/*/*.md"),
+    "exercises": ("lessons/.originals/*.py", "lessons/*/solution*.py", "lessons/*/conftest.py", "lessons/*/*.md"),
     "templates": ("consensus_lab/cli/templates/**/*.txt",),
 }
 IMPORT = re.compile(r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.M)

@@ -130,7 +130,7 @@ def test_a_backup_never_replaces_another(book: Workbook) -> None:
 def test_another_lesson_leaves_the_progress_alone(command: str, book: Workbook, monkeypatch: pytest.MonkeyPatch):
     before = book.progress_file.read_bytes()
     monkeypatch.chdir("mine")
-    shutil.copyfile(find_lesson("3").folder / "exercise.py", "paxos.py")
+    shutil.copyfile(find_lesson("3").template, "paxos.py")
     assert invoke(*command.split()).exit_code in (0, 1)
     assert Path(".consensus-lab/state.json").read_bytes() == before
     assert [file.name for file in Path(".consensus-lab").iterdir() if file.is_file()] == ["state.json"]

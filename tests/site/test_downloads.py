@@ -7,6 +7,7 @@ from functools import cache
 import grimp
 import pytest
 
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.scenarios.descriptor import PACKAGE, built_in
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser.worker import read_sentences
@@ -89,7 +90,8 @@ def test_the_browser_has_all_that_stories_descriptors_and_lessons_name():
     stories = [file.read_text("utf-8") for file in PACKAGE.glob("**/teaching/stories/*.*")]
     assert len(stories) > 200
     assert absent(stories, Role.SIMULATOR) == set()
-    assert absent([file.read_text("utf-8") for file in REPO.glob("lessons/*/*exercise.py")], Role.GRADER) == set()
+    of_lessons = [lesson.read(name) for lesson in lessons() for name in ("exercise.py", "test_exercise.py")]
+    assert absent(of_lessons, Role.GRADER) == set()
     for subject in built_in().values():
         of_figures = [subject.module, subject.experiments, subject.read_command, subject.wrong_variants, subject.log]
         of_figures += [subject.schedules.claims, *subject.models.values()]

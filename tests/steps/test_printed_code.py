@@ -17,7 +17,6 @@ import pytest
 
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.tasks import task_of
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
 from tests.grading.failures import exercises_with_code
 
@@ -87,7 +86,7 @@ def names_in(snippets: list[ast.stmt], use: type) -> set[str]:
 def test_every_name_in_printed_code_exists_in_the_rule(step_name: str, handout: str):
     lesson, step = STEPS[step_name]
     exercise = step.exercise_in(lesson)
-    module = vars(load_module(lesson.folder / "exercise.py"))
+    module = vars(lesson.load_blanks())
     arguments = arguments_of(module[exercise.name], exercise.rules)
     snippets = list(snippets_in(step.rule + task_of(exercise, lesson.read(handout))))
     code = list(filter(is_to_be_pasted, snippets))

@@ -10,7 +10,6 @@ from consensus_lab.kernel.cast import quoted
 from consensus_lab.presentation.picture import Tree
 from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import pickers
 from consensus_lab.site.workbench.step_html import step_html
 from consensus_lab.steps.files import steps_of
@@ -41,7 +40,7 @@ def test_a_first_attempt_supplies_every_method_of_its_exercise(name):
 @pytest.mark.parametrize("name", LESSONS)
 def test_no_chapter_prints_a_method_that_an_exercise_asks_for(name):
     lesson = LESSONS[name]
-    shipped = load_module(lesson.folder / "exercise.py")
+    shipped = lesson.load_blanks()
     patterns = []
     for exercise in lesson.exercises:
         for rule in exercise.rules:

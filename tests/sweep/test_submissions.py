@@ -16,7 +16,7 @@ from consensus_lab.sweep.report import NBGRADER
 from consensus_lab.work.packs import pack
 from tests.work.students import found_in
 
-BLANK = (find_lesson("two-phase-commit").folder / "exercise.py").read_text()
+BLANK = find_lesson("two-phase-commit").read("exercise.py")
 
 
 def sweep(*words: object) -> Result:

@@ -10,7 +10,7 @@ from tests.sweep.test_downloads import GRADEBOOK, PING, WORKSHEET, listed
 from tests.sweep.test_submissions import hand_in, sweep
 from tests.work.students import found_in
 
-BLANK = (PING.folder / "exercise.py").read_text(encoding="utf-8")
+BLANK = PING.read("exercise.py")
 SOLVED = PING.read("solution.py")
 CY = "Cy Tarn_7_assignsubmission_file/"
 

@@ -8,10 +8,11 @@ from click.testing import CliRunner, Result
 from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import report_lines
-from consensus_lab.grading.lessons import Lesson, lessons
+from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import Report
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.work.opening import open_workbook
+from tests.shipped_lessons import copy_lesson
 
 pytestmark = pytest.mark.long
 
@@ -57,18 +58,18 @@ def test_the_shipped_protocols_are_clean(name: str) -> None:
 
 
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
-def test_so_is_the_text_of_the_exercises(lesson: Lesson) -> None:
-    assert lint_file(lesson.folder / "exercise.py") == []
+def test_so_is_the_text_of_the_exercises(lesson: Lesson, tmp_path) -> None:
+    assert lint_file(copy_lesson(lesson, tmp_path) / "exercise.py") == []
 
 
 @pytest.mark.soak(in_ci=["00_ping", "09_sessions"], covering="a lesson on a protocol and a lesson on ZooKeeper")
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
-def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson, pytestconfig, monkeypatch) -> None:
+def test_so_are_the_exercises_when_they_are_tried_out(lesson: Lesson, pytestconfig, monkeypatch, tmp_path) -> None:
     if not pytestconfig.getoption("--soak"):  # each class would start two interpreters
         monkeypatch.setattr("consensus_lab.check.lint.targets.trial_elsewhere", lambda *_: [])
-    log = lesson.folder.with_name("21_log") / "exercise.py"
+    log = find_lesson("21_log").template
     needed = ("--cast", f"log={log}:Server") if lesson.name == "22_store" else ()
-    assert invoke("lint", lesson.folder / "exercise.py", *needed).output == "nothing found\n"
+    assert invoke("lint", copy_lesson(lesson, tmp_path) / "exercise.py", *needed).output == "nothing found\n"
 
 
 def test_a_file_is_read_and_its_classes_are_tried_out_under_two_orders_of_sets(mine: Path) -> None:

@@ -6,6 +6,7 @@ import sys
 import zipfile
 from pathlib import Path
 
+from consensus_lab.grading.lessons import Lesson
 from tests.released.comparison.handouts import lesson_names
 from tests.released.comparison.release import Release
 from tests.released.comparison.runs import Meanings
@@ -41,7 +42,7 @@ def compare_starting_files(old: Release, today: Version, case: str, folder: Path
     """A student has begun each lesson today. The release must be able to import the file, or it can't grade it."""
     errors = {}
     for lesson in lesson_names(old.name):
-        starting_file = today.root / "lessons" / lesson / "exercise.py"
+        starting_file = Lesson(today.root / "lessons" / lesson).template
         errors[lesson] = old.running.call(folder, "product.error_on_import", str(starting_file))
     assert errors
     return dict.fromkeys(errors, ""), errors

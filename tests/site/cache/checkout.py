@@ -9,6 +9,7 @@ from pathlib import Path
 from consensus_lab.site.fetching.package_cache import cache_folder
 from tests.conftest import REPO
 from tests.patience import PATIENCE
+from tests.shipped_lessons import copy_lessons
 
 PING = "consensus_lab/protocols/ping"
 PAGE = """# A page {#a-page}
@@ -31,8 +32,8 @@ class Checkout:
     def __init__(self, parent: Path) -> None:
         folder = parent / "checkout"
         self.folder = folder
-        for name in ("consensus_lab", "lessons"):
-            shutil.copytree(REPO / name, folder / name)
+        shutil.copytree(REPO / "consensus_lab", folder / "consensus_lab")
+        copy_lessons(folder / "lessons")
         # No test opens an old link here, so the large archived simulators are left out.
         shutil.copytree(REPO / "site", folder / "site", ignore=shutil.ignore_patterns("site", "simulators"))
         for edition in ("pages", "zh"):

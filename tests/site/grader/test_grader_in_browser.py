@@ -1,7 +1,6 @@
 """The grader in a real browser. All is in one file, so that one tab serves it. CONSENSUS_LAB_BROWSER names another."""
 
 import json
-import shutil
 
 import pytest
 
@@ -11,6 +10,7 @@ from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
 from tests.cli.test_commands import invoke
+from tests.shipped_lessons import copy_lesson
 from tests.site.grader.both_places import compare, marks_in, on_command_line, solved
 from tests.site.grader.tab import Refused, add_python, tab_on
 
@@ -305,7 +305,7 @@ def test_a_damaged_snapshot_is_replaced(tab):
 
 @pytest.mark.soak_only(ci_runs="test_a_later_visit_starts_from_the_stored_snapshot")
 def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path):
-    own = lesson_in(shutil.copytree(PING.folder, tmp_path / "30_mine"))
+    own = lesson_in(copy_lesson(PING, tmp_path / "30_mine"))
     with pytest.raises(Refused, match="built without the grader for this lesson"):
         tab.visit(own.name).grade(SOLVED)
     tab.at(PING.name).run(STORED, damage=False)

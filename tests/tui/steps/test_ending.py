@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import shutil
 from contextlib import nullcontext
 from itertools import product
 from pathlib import Path
@@ -30,6 +29,7 @@ from consensus_lab.tui.steps.panels import Handout
 from consensus_lab.tui.steps.progress import ENDING, Place, Progress, learners_units
 from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
+from tests.shipped_lessons import copy_lesson
 from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
 
@@ -309,8 +309,9 @@ def test_the_requirement_comes_before_the_list_of_calls(language: str) -> None:
 def test_a_lesson_that_opens_with_a_quiz_still_names_its_handout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
     monkeypatch.setenv("LINES", "24")
-    folder = shutil.copytree(find_lesson("07").folder, "90_own", ignore=shutil.ignore_patterns("steps.toml"))
-    book = start(Lesson(Path(folder), own=True), Path("mine"))
+    folder = copy_lesson(find_lesson("07"), Path("90_own"))
+    (folder / "steps.toml").unlink()
+    book = start(Lesson(folder, own=True), Path("mine"))
     session = LearnSession(book, book.next)
     session.grade()
     screen = "\n".join(session.lines())

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -28,6 +27,7 @@ from consensus_lab.tui.steps.progress import Place, Progress, learners_units
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.walk import Part, Walk
 from tests.sentences.untranslated import english_phrases
+from tests.shipped_lessons import copy_lesson
 
 LESSON = find_lesson("two-phase-commit")
 
@@ -166,7 +166,7 @@ def test_a_damaged_or_outdated_place_leads_to_the_beginning(place: object):
 
 def test_the_start_page_lists_a_teachers_lesson_and_survives_a_broken_one():
     for name in ("90_good", "91_broken"):
-        exercise = Path(shutil.copytree(LESSON.folder, name), "exercise.py")
+        exercise = copy_lesson(LESSON, Path(name)) / "exercise.py"
         exercise.write_text(LESSON.read("exercise.py").replace(LESSON.name, name), "utf-8")
     Path("91_broken/steps.toml").write_text("[[step]]\nname = 'a'\n", "utf-8")
     path = path_map(Progress(Preferences()))
@@ -175,7 +175,7 @@ def test_the_start_page_lists_a_teachers_lesson_and_survives_a_broken_one():
 
 
 def test_a_withheld_solution_is_not_replaced_by_the_method_of_the_library():
-    lesson = Lesson(Path(shutil.copytree(LESSON.folder, "90_own")), own=True)
+    lesson = Lesson(copy_lesson(LESSON, Path("90_own")), own=True)
     assert "self.votes" in Handout(lesson, lesson.exercise(1)).solution.rule
     (lesson.folder / "solution.py").unlink()
     assert Handout(lesson, lesson.exercise(1)).solution is None

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 
 import pytest
@@ -26,6 +25,7 @@ from consensus_lab.tui.screens.catalogue import Catalogue
 from consensus_lab.tui.steps import CONTINUE, PREFIX
 from consensus_lab.tui.steps.entries import path_map
 from consensus_lab.tui.steps.progress import Place, Progress
+from tests.shipped_lessons import copy_lesson
 from tests.tui.screens import on_screen, running, screen_text, typed
 
 COMMIT = PREFIX + "01_two_phase_commit"
@@ -48,7 +48,7 @@ def add_own_lessons(count: int) -> None:
     lesson = find_lesson("ping")
     for number in range(count):
         name = f"9{number}_own{number}"
-        exercise = Path(shutil.copytree(lesson.folder, name), "exercise.py")
+        exercise = copy_lesson(lesson, Path(name)) / "exercise.py"
         exercise.write_text(lesson.read("exercise.py").replace(lesson.name, name), "utf-8")
         Path(name, "README.md").write_text(f"# Our lesson {number}\n", "utf-8")
 

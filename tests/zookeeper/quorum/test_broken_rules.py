@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable
-from pathlib import Path
 from typing import Any
 
 import pytest
 
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import FinalizeWait, Notification, NotificationTimeout
@@ -30,7 +30,6 @@ from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.records import ConnectRequest
 from tests.protocols.zab.running import take
 
-LESSONS = Path(__file__).parents[3] / "lessons"
 TIMERS = (FinalizeWait, ConnectTimeout, NotificationTimeout)  # the short ones, in the order in which they fire
 MOST_TIMERS = 20  # in one wait; an intact ensemble needs a handful
 
@@ -209,7 +208,7 @@ BROKEN = {  # the rule: a wrong answer that has it, a run that needs it, and wha
 
 def rules_of_the_lessons() -> list[str]:
     """Return the methods of the servers in the two files that a student fills in."""
-    files = [(LESSONS / lesson / "exercise.py").read_text("utf-8") for lesson in ("05_election", "06_zab")]
+    files = [find_lesson(lesson).read("exercise.py") for lesson in ("05_election", "06_zab")]
     classes = [each for text in files for each in ast.parse(text).body if isinstance(each, ast.ClassDef)]
     servers = [each for each in classes if "Peer" in map(ast.unparse, each.bases)]
     return [each.name for server in servers for each in server.body if isinstance(each, ast.FunctionDef)]

@@ -37,7 +37,7 @@ def test_the_solution_succeeds_with_the_first_epoch_that_it_proposes():
 )
 def test_the_starting_rule_also_fails_in_a_story_of_the_right_rule(name, words_of_success, tmp_path):
     step = STEPS[name]
-    blank = (LESSON.folder / "exercise.py").read_text("utf-8")
+    blank = LESSON.read("exercise.py")
     file = tmp_path / "exercise.py"
     file.write_text(with_method(blank, LESSON, step.exercise, starting_method(LESSON, step)), "utf-8")
     run = replay(LESSON, step, file)

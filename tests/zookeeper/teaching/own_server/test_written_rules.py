@@ -6,7 +6,6 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.methods import starting_method
 from consensus_lab.zookeeper.core.sessions import SessionTracker
@@ -14,6 +13,7 @@ from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import is_server_class
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, PARTS, REPEATED, RULES
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, rules_in, step_with, unit_with
+from tests.shipped_lessons import copy_lessons
 from tests.zookeeper.teaching.own_server.learner import exported, line_with, write
 
 
@@ -21,7 +21,7 @@ def test_the_parts_list_every_server_rule_of_the_lessons():
     asked = set()
     for lesson in lessons():
         for exercise in lesson.exercises:
-            if exercise.rules and is_server_class(getattr(load_module(lesson.folder / "exercise.py"), exercise.name)):
+            if exercise.rules and is_server_class(getattr(lesson.load_blanks(), exercise.name)):
                 asked |= {(rule, lesson.name, exercise.name) for rule in exercise.rules}
     assert asked == {*RULES, *REPEATED}
     assert len({rule.name for rule in RULES}) == 32
@@ -31,7 +31,7 @@ def test_neither_a_blank_nor_a_starting_rule_is_the_learners(tmp_path: Path):
     zab = find_lesson("06_zab")
     step = next(step for step in steps_of(zab).all if step.exercise == "CommittingLeader" and step.start)
     write(tmp_path, "may_commit", step.start + "    # I'll think about it.\n")
-    assert rules_in([tmp_path, zab.folder.parent]).sources == []
+    assert rules_in([tmp_path, copy_lessons(tmp_path / "course" / "lessons")]).sources == []
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
