@@ -63,6 +63,19 @@ HOW_TO_INSTALL = {
 }
 
 
+class FilingOutsideTheCheckout(Filing):
+    """Most tests run at the top of the checkout, where .consensus-lab/ may have a student's own traces."""
+
+    @property
+    def path(self) -> Path:
+        usual = super().path
+        is_in_checkout = usual.absolute().parent == REPO / ".consensus-lab"
+        return SETTINGS / usual if is_in_checkout else usual
+
+
+filing.set(FilingOutsideTheCheckout())
+
+
 def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
     pluginmanager.register(kinds_of_tests)
     pluginmanager.import_plugin("tests.leaks")
