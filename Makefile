@@ -27,7 +27,7 @@ help:
 	@echo "make test-ensemble  kill ZooKeeper servers in turn under load, for half an hour (ARGS: faults, and faults on each mix)"
 	@echo "make test-macos     run the quick tests on a simulated macOS"
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
-	@echo "make check     lint, formatting, types, import layers, and the size of files, functions and packages"
+	@echo "make check     lint, formatting, types, import layers, sizes, and unadopted changes in lessons/"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
 	@echo "                                                        SITE_URL: its public address; SITE_EDIT: where to edit)"
@@ -85,7 +85,7 @@ check: ready-test
 	$(BIN)/mypy --strict
 	$(BIN)/lint-imports --no-logo
 	$(BIN)/python -m tests.javascript
-	$(BIN)/python -m pytest -q tests/packaging/test_tree.py
+	$(BIN)/python -m pytest -q tests/packaging/test_tree.py tests/packaging/check_templates.py
 
 sentences: ready-test
 	@$(BIN)/python -m tests.sentences $(ARGS)

@@ -16,6 +16,7 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.work.folders import Folders, for_learner
 from consensus_lab.work.opening import open_workbook
+from tests.shipped_lessons import copy_lesson
 
 LESSON = find_lesson("two-phase-commit")
 STEP = steps_of(LESSON).named("count-the-votes")
@@ -167,7 +168,7 @@ def test_nothing_is_written_among_the_shipped_lessons(folder: Path, home: Path, 
 
 
 def own_lesson() -> Path:
-    return Path(shutil.copytree(LESSON.folder, Path("90_own").absolute(), ignore=shutil.ignore_patterns("__*")))
+    return copy_lesson(LESSON, Path("90_own").absolute())
 
 
 def test_an_author_keeps_the_blanks_of_the_own_lesson():
