@@ -6,10 +6,13 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, is_secret
-from consensus_lab.grading.originals import is_taken_as_shipped
+from consensus_lab.grading.originals import code_put_aside, is_taken_as_shipped
 from consensus_lab.grading.workbook import relative_to_cwd
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import read_text
 
 REWORDED = "{file} is handed out as you wrote it, because only its comments, docstrings or questions have changed."
 LEFT_OUT = (
@@ -30,16 +33,26 @@ def notes_on(lessons: Iterable[Lesson]) -> Iterator[str]:
             continue
         file = relative_to_cwd(lesson.folder / "exercise.py")
         if lesson.lacks_original:
-            yield tr(NO_ORIGINAL, file=file, command=command_to_adopt(lesson))
+            yield tr(NO_ORIGINAL, file=file, command=_command_to_adopt(lesson))
         elif lesson.template == lesson.original:
-            yield tr(LEFT_OUT, file=file, command=command_to_adopt(lesson))
+            yield tr(LEFT_OUT, file=file, command=_command_to_adopt(lesson))
+            yield from _on_code_in_comments(lesson)
         elif lesson.is_changed:
             yield tr(REWORDED, file=file)
         for unused in unused_files(lesson):
             yield tr(UNUSED, file=relative_to_cwd(unused))
 
 
-def command_to_adopt(lesson: Lesson) -> str:
+def _on_code_in_comments(lesson: Lesson) -> list[str]:
+    """A teacher who has only added comments would not know why they are left out."""
+    try:
+        comments = code_put_aside(read_text(lesson.folder / "exercise.py"), lesson.read("exercise.py"))
+    except BadInput:
+        return []
+    return [tr("This looks like code: {text}", text=shortened(one_line(comments[0])))] if comments else []
+
+
+def _command_to_adopt(lesson: Lesson) -> str:
     return f"consensus-lab lesson adopt {shell_word(relative_to_cwd(lesson.folder))}"
 
 

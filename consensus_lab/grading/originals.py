@@ -54,23 +54,24 @@ def has_other_exercises(text: str, original: str, tests: str) -> bool:
     return bool(added or removed)
 
 
-@lru_cache(maxsize=256)
 def is_only_reworded(text: str, original: str) -> bool:
-    """Whether two texts differ at most in their comments, docstrings, questions and layout.
+    """Whether two texts differ at most in their comments, docstrings, questions and layout."""
+    return text == original or code_put_aside(text, original) == ()
 
-    People also put code aside in a comment or between triple quotes. That may be a solution, so it is no wording.
-    """
-    if text == original:
-        return True
+
+@lru_cache(maxsize=256)
+def code_put_aside(text: str, original: str) -> tuple[str, ...] | None:
+    """The new comments and docstrings that may hold a solution. None if the two texts differ in their code, too."""
     try:
         code, docstrings = _without_wording(text)
         original_code, original_docstrings = _without_wording(original)
         new_comments = _comments_in(text) - _comments_in(original)
     except UNPARSABLE:
-        return False
+        return None
+    if code != original_code:
+        return None
     new_docstrings = docstrings - original_docstrings
-    has_code_aside = any(map(_may_be_code, new_comments)) or any(map(_is_code, new_docstrings))
-    return code == original_code and not has_code_aside
+    return (*sorted(filter(_may_be_code, new_comments)), *sorted(filter(_is_code, new_docstrings)))
 
 
 def _without_wording(text: str) -> tuple[str, set[str]]:

@@ -189,6 +189,14 @@ def test_a_reworded_template_is_handed_out_as_it_was_written_and_older_copies_st
     assert is_unwritten(older_copy.text, find_lesson("ping"), "SendingCaller")
 
 
+@pytest.mark.usefixtures("course")
+def test_a_comment_that_may_be_a_solution_is_left_out_and_quoted():
+    append(PING, f"# Due on Friday.\n# {ANSWER}\n")
+    said, files = students_package()
+    assert ANSWER not in files["00_ping/exercise.py"]
+    assert f"This looks like code: # {ANSWER}" in said
+
+
 @pytest.mark.long
 @pytest.mark.usefixtures("course")
 @pytest.mark.parametrize("name", ["00_ping", "20_commit"])

@@ -17,8 +17,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.whole_files import write_whole
 
 NOT_BLANK = (
-    "{file} was not adopted, because students would get an answer with it: {names}. Take that code out, and run this "
-    "command again"
+    "{file} was not adopted, because students would get an answer with it: {names}. Take that code out in your "
+    "editor, because a reset would also undo your other changes there, and run this command again"
 )
 
 
