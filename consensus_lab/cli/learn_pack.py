@@ -34,6 +34,7 @@ from consensus_lab.work.written import is_untouched
 NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
 )
+ONLY_GRADED = "{file} was taken because it has been graded on this computer. Make sure that it is yours."
 CANNOT_BE_PACKED = (
     "Your answers import {path}, but a pack can hold only plain Python files from the lesson's folder. Move that code "
     "into such a file beside exercise.py."
@@ -56,7 +57,7 @@ def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source)
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
-        warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book.lesson, book, Folders.of_user())]
+        warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book, Folders.of_user())]
         done = tr("; ").join(progress_lines({book.lesson.name: packed}))
     if is_untouched(book):
         click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
@@ -91,6 +92,9 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
         print_lines(*indented(progress_lines(packed)))
     origins = [tr("{name}: {title}", name=name, title=_origin_of(book, source)) for name, book in written.items()]
     print_lines(tr("It was taken from these files:"), *indented(origins))
+    if not source:
+        doubtful = [book for book in written.values() if folders.is_only_graded(book)]
+        print_lines(*(tr(ONLY_GRADED, file=book.exercise) for book in doubtful))
     # A sentence that several lessons share comes once, after the last of them.
     print_lines(*reversed(dict.fromkeys(reversed(warnings))), *left_out_of_course(written, folders))
     if assignment:

@@ -48,6 +48,8 @@ if TYPE_CHECKING:
 PRIVATE = ".consensus-lab"
 ORIGINAL = "original_exercise.py"
 """The file in the private folder that has the blanks of a lesson which is not installed."""
+ORIGIN = "origin"
+"""The entry of state.json by which a folder is recognized after it has been moved or copied."""
 RUNNABLE = "runnable"
 """The folder among the traces that has a copy of the student's file without its half-written code."""
 RETRY_PAUSES = (0.01, 0.03, 0.06)
@@ -189,6 +191,7 @@ class Workbook:
     #   shortcomings by exercise: the notes with which it passed when it was last graded (see `grading.for_a_note`)
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
     #   ancestors    the checksums of the copies that this one was continued from (see `work.ancestry`)
+    #   origin       a checksum of the path at which the student has last begun to work in it (see `work.known_files`)
     #
     # A file that a newer version has written is left as it is, and so is one that cannot be replaced. If the file is
     # damaged, its valid entries still count, and a copy is kept when it is replaced.

@@ -132,7 +132,7 @@ class Folders:
         return self._search(lesson).best(to_write=to_write)
 
     def _search(self, lesson: Lesson) -> Search:
-        return Search(lesson, self._usual_places(lesson), self.known.entries)
+        return Search(lesson, self._usual_places(lesson), self.known)
 
     def files_of_lessons(self) -> list[str]:
         """The absolute paths of the learner's files for the built-in lessons, without the projects."""
@@ -226,6 +226,13 @@ class Folders:
                 with suppress(BadInput):  # Whoever opens a file says why it cannot be read.
                     if names := answers_only_in(other, book):
                         yield other.exercise, names
+
+    def is_only_graded(self, book: Workbook) -> bool:
+        """Whether nothing but a grading tells us that this file may be the learner's."""
+        own = self.find(book.lesson)
+        if own is not None and own.exercise.resolve() == book.exercise.resolve():
+            return False
+        return not self.known.comes_from_own_copy(book)
 
     def missing(self, lesson: Lesson) -> list[Path]:
         """The listed files whose work is gone, unless another file has passed every exercise that they had passed."""

@@ -7,6 +7,7 @@ worked in the file. Packs, the files of a sweep and our solutions go on no list.
 
 from __future__ import annotations
 
+import hashlib
 import os
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -15,7 +16,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, is_secret
-from consensus_lab.grading.workbook import PRIVATE, Workbook
+from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.archives import ABOUT
 from consensus_lab.work.written import answered_in, is_blank
@@ -88,6 +89,11 @@ class KnownFiles:
         """An empty entry if the file is not on the list."""
         return self.entries.get(Path(os.path.realpath(file)), Entry())
 
+    def comes_from_own_copy(self, book: Workbook) -> bool:
+        """Whether a file's folder was moved or copied from one in which the learner has worked."""
+        origins = {_origin_of(file) for file, entry in self.entries.items() if entry.is_worked_in}
+        return book.exercise.name == "exercise.py" and str(book.progress.get(ORIGIN)) in origins
+
     def missing(self, lesson: Lesson, books: Iterable[Workbook]) -> list[Path]:
         """The files whose work is no longer there, unless one of these workbooks has passed all that they had."""
         replacements = [self._results_of(book) for book in books if not is_blank(book)]
@@ -114,6 +120,10 @@ class KnownFiles:
         entry = self.entry_of(book.exercise)
         if not (entry.is_worked_in and entry.has_had_work):
             self._update(book, replace(entry, is_worked_in=not book.is_template))
+        origin = _origin_of(book.exercise)
+        is_copy = book.exercise.name == "exercise.py" and not book.is_template
+        if is_copy and book.progress.get(ORIGIN) != origin:
+            book.remember(**{ORIGIN: origin})
 
     def note_grading(self, book: Workbook, report: Report | None = None) -> None:
         """Call this after the `report` has been stored with the file's progress."""
@@ -164,6 +174,11 @@ class KnownFiles:
 
 def _is_path(value: object) -> bool:
     return isinstance(value, str) and "\0" not in value and os.path.isabs(value)
+
+
+def _origin_of(file: Path) -> str:
+    """The progress in a folder may be handed in with it, so it gets a checksum instead of the student's path."""
+    return hashlib.sha256(os.fsencode(os.path.realpath(file))).hexdigest()[:16]
 
 
 def _may_be_own_work(book: Workbook) -> bool:

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import named_in
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.workbook import PRIVATE, Workbook, project_checksum
+from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_checksum
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
@@ -85,7 +85,7 @@ def files_of(book: Workbook) -> Files:
     """The answers and the stored progress. The folder remembers that it has given this copy away. Raises BadInput."""
     if book.started and book.exercise.name == ANSWERS:  # Any other file has no stored progress of its own.
         book.remember(ancestors=ancestors_of_a_copy(book))
-    progress = {name: entry for name, entry in book.progress.items() if name != "differences"}
+    progress = {name: entry for name, entry in book.progress.items() if name not in ("differences", ORIGIN)}
     files = answers_in(book)
     if book.lesson.is_project:
         progress |= _checksums_as_packed(book, files)

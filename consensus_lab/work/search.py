@@ -6,7 +6,8 @@
    learner's copy, or just as many and they were saved later.
 3. Only then does the list of known files decide: by the most answers, and for a project by the latest.
 
-**A search for a file to write in passes over the copies that are known only because they were graded.**
+**A copy that is known only because it was graded may be a friend's.** A search for a file to write in passes over it.
+It also gives way to the learner's own written copy, unless it was moved or copied from such a folder.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson, named_in
 from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.work.known_files import Entry
+from consensus_lab.work.known_files import Entry, KnownFiles
 from consensus_lab.work.written import answered_in, answers_only_in, is_blank
 
 FILE = "exercise.py"
@@ -62,10 +63,11 @@ class Candidate:
 class Search:
     """All the files for one lesson that we can find from the working folder."""
 
-    def __init__(self, lesson: Lesson, usual_places: Iterable[Path], entries: dict[Path, Entry]) -> None:
-        """`usual_places` begins with the most usual one, and `entries` is the whole list of known files."""
+    def __init__(self, lesson: Lesson, usual_places: Iterable[Path], known: KnownFiles) -> None:
+        """`usual_places` begins with the most usual one."""
         self._lesson = lesson
-        self._entries = entries
+        self._known = known
+        self._entries = known.entries
         self._by_path: dict[Path, Candidate] = {}
         self._usual = [each for each in self._candidates(usual_places) if not each.is_template]
         renamed = self._candidates(_copies_under_other_names(lesson))
@@ -73,7 +75,7 @@ class Search:
         self._templates_here = [each for each in self._candidates(_templates_around(lesson)) if each.is_template]
         installed = [] if lesson.own else [relative_to_cwd(lesson.folder / FILE)]
         self._installed = self._candidates(installed)
-        listed = [file for file, entry in entries.items() if entry.lesson == lesson.name]
+        listed = [file for file, entry in self._entries.items() if entry.lesson == lesson.name]
         self._listed = self._candidates(map(relative_to_cwd, listed))
 
     def _candidates(self, files: Iterable[Path]) -> list[Candidate]:
@@ -125,14 +127,18 @@ class Search:
             copies = own_copies  # A step may have taken the template's answers into a copy that is far from here.
         if copies or templates:
             return self._furthest([*copies, *templates])
+        listed = self._work_on_the_list(own_copies, to_write=to_write) if with_templates else own_copies
+        return self._furthest(listed) if listed else self._untouched_copy()
 
-        known = own_copies + (self._with_work(self._installed) if with_templates else [])
+    def _work_on_the_list(self, own_copies: list[Candidate], *, to_write: bool) -> list[Candidate]:
+        own = own_copies + self._with_work(self._installed)
         graded = [each for each in self._listed if not each.is_own_copy]
-        if not to_write:
-            known += self._with_work(graded)
-        elif with_templates and not known:  # A step only reads a template, to take its answers along.
-            known = self._with_work(each for each in graded if each.is_template)
-        return self._furthest(known) if known else self._untouched_copy()
+        if to_write:
+            # A step only reads a template, to take its answers along. But those must not mix with other work.
+            return own or self._with_work(each for each in graded if each.is_template)
+        if any(each.is_written for each in own_copies):
+            graded = [each for each in graded if each.is_template or self._known.comes_from_own_copy(each.book)]
+        return own + self._with_work(graded)
 
     def _likely_renamed(self, *, to_write: bool) -> list[Candidate]:
         """A single folder of another name is probably the learner's, but several may be those of a whole class."""

@@ -8,9 +8,11 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn import unpack_archive
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.steps.preferences import Preferences
 from tests.cli.test_commands import invoke
 from tests.conftest import REPO
+from tests.shipped_lessons import copy_lesson
 
 STORED = Path(__file__).parent / "0.11.0"
 IN_LESSONS = "01_two_phase_commit"
@@ -66,7 +68,7 @@ def test_a_pack_keeps_its_points():
 def repository(tmp_path: Path) -> Path:
     """A student's repository outside the working folder, so that only the stored settings lead to it."""
     folder = tmp_path / "ada"
-    shutil.copytree(REPO / "lessons" / IN_LESSONS, folder / "lessons" / IN_LESSONS)
+    copy_lesson(find_lesson(IN_LESSONS), folder / "lessons" / IN_LESSONS)
     shutil.copy(REPO / "lessons" / "path.toml", folder / "lessons")
     shutil.copytree(STORED / "repository", folder, dirs_exist_ok=True)
     settings = json.loads((STORED / "screen.json").read_bytes())

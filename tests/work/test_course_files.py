@@ -199,7 +199,7 @@ def test_the_lessons_of_each_release_have_no_answers_even_for_a_kit(release, mon
         written = [each for each in work.answers if not each.is_untouched]
         assert {each.shown: checksum(each.file.read_text("utf-8")) for each in written} == {}
         assert (work.troubles, len(work.answers) <= len(lessons())) == ([], True)
-    for file in source.glob("lessons/*/*.py"):
+    for file in (source / "lessons").glob("*/*.py"):
         if is_secret(file.name):
             first_paragraph = file.read_text("utf-8").partition("\n\n")[0]
             assert course_files.is_course_secret(Path(shutil.copy(file, "."))), (file, checksum(first_paragraph))

@@ -174,11 +174,25 @@ def test_work_in_the_working_folder_counts_before_a_friends_better_file(folder, 
 
 
 def test_elsewhere_the_most_answers_count_and_then_the_latest(home):
-    own(solved(home / "a" / PAXOS.name, FIRST))
+    graded(solved(home / "a" / PAXOS.name, FIRST))
     best = graded(saved_at(solved(home / "b" / PAXOS.name, FIRST, SECOND), 2))
     earlier = graded(saved_at(solved(home / "c" / PAXOS.name, FIRST, THIRD), 1))
     assert f"{earlier.exercise} has answers that are not in the pack: {THIRD}." in pack()
     assert packed() == best.text
+    assert f"{best.exercise} was taken because it has been graded on this computer" in pack()
+
+
+def test_elsewhere_ones_own_copy_gives_way_to_its_continuation_but_not_to_a_friends_file(home):
+    mine = own(solved(home / "week1" / PAXOS.name, FIRST))
+    friends = graded(solved(home / "downloads" / PAXOS.name, FIRST, SECOND, THIRD))
+    assert f"{friends.exercise} has answers that are not in the pack" in pack()
+    assert packed() == mine.text
+    continued = Workbook(PAXOS, shutil.copytree(mine.exercise.parent, home / "week2" / "hw") / "exercise.py")
+    answer(continued, SECOND)
+    graded(continued)
+    assert "Make sure that it is yours" not in pack()
+    assert packed() == continued.text
+    assert "origin" not in packed(name=".consensus-lab/state.json")
 
 
 def test_for_a_project_the_latest_counts_even_if_only_a_module_has_changed(home):
