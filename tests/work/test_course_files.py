@@ -43,7 +43,8 @@ def below(folder: str, files: Files) -> Files:
 
 
 def folder_of(lesson: Lesson) -> Files:
-    return {file.name: lesson.shipped_bytes(file.name) for file in lesson.folder.glob("*.*")}
+    names = [*lesson.files, *(file.name for file in lesson.secrets)]
+    return {name: lesson.shipped_bytes(name) for name in names}
 
 
 def blank_lessons() -> Files:
