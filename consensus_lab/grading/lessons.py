@@ -515,7 +515,19 @@ def _is_built_in(lesson: Lesson) -> bool:
 
 
 def _lessons_in(folder: Path) -> list[Lesson]:
-    return [Lesson(path.parent) for path in sorted(folder.glob("[0-9]*/exercise.py"))]
+    files = sorted(folder.glob("[0-9]*/exercise.py"))
+    names = [file.parent.name for file in files]
+    return [Lesson(file.parent) for file in files if not _is_in_a_backup(file, names)]
+
+
+def _is_in_a_backup(exercise: Path, lesson_names: list[str]) -> bool:
+    """Whether a student has copied a lesson's folder right beside it, as with "03_paxos copy"."""
+    folder_name = exercise.parent.name
+    shorter_names = [name for name in lesson_names if name != folder_name and folder_name.startswith(name)]
+    if not shorter_names:
+        return False
+    named = NAMED.search(_text_or_nothing(exercise))
+    return named is None or named[1] in shorter_names
 
 
 def offered_lessons() -> tuple[Lesson, ...]:

@@ -2,6 +2,7 @@
 
 import io
 import re
+import shutil
 import zipfile
 from pathlib import Path
 
@@ -155,6 +156,16 @@ def test_a_kit_leaves_out_answers_and_their_modules_and_names_them():
     assert {"00_ping/cases.json", "20_commit/commit_plots.py"} <= files.keys()
     assert f"consensus-lab lesson adopt {PING.parent}" in said
     assert len(said.splitlines()) == 3
+
+
+@pytest.mark.usefixtures("course")
+@pytest.mark.parametrize("name", ["00_ping copy", "00_ping-backup", "00_ping - 副本"])
+def test_a_backup_inside_lessons_is_no_further_lesson(name):
+    before = lessons()
+    answer_ping()
+    shutil.copytree(PING.parent, PING.parent.with_name(name))
+    assert lessons() == before
+    assert packed_files() == {"00_ping/exercise.py"}
 
 
 @pytest.mark.long
