@@ -216,8 +216,7 @@ def _lost_results(entry: Entry, book: Workbook) -> Results:
     """
     if not entry.results:
         return {}
-    progress = book.progress
-    known = {*answered_in(book), *progress.get("points", ()), *progress.get("versions", ())}
+    known = {*answered_in(book), *_stored_results(book), *book.progress.get("versions", ())}
     exercises = {exercise.name for exercise in book.lesson.exercises}
     return {name: has_passed for name, has_passed in entry.results.items() if name in exercises - known}
 

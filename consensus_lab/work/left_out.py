@@ -17,6 +17,10 @@ GONE = (
     "The work in {file} is no longer there. If it is yours and you have moved it, grade it in its new place, and pack "
     "again."
 )
+REPLACED = (
+    "Answers that had earned points in {file} are no longer in it. If you have moved them, grade them in their new "
+    "place, and pack again."
+)
 ONLY_ONE_LESSON = (
     "Such a pack has only one lesson. To get those answers into this pack, copy them into your file for their lesson, "
     "and pack again."
@@ -57,8 +61,9 @@ def _on_other_answers(lesson: Lesson, packed: Workbook | None, folders: Folders)
         yield tr(HAND_IN_INSTEAD, folder=_typed(file))
 
 
-def _on_missing_files(lesson: Lesson, folders: Folders) -> list[str]:
-    return [tr(GONE, file=relative_to_cwd(file)) for file in folders.missing(lesson)]
+def _on_missing_files(lesson: Lesson, folders: Folders) -> Iterator[str]:
+    for file in folders.missing(lesson):
+        yield tr(REPLACED if os.path.isfile(file) else GONE, file=relative_to_cwd(file))
 
 
 def _typed(file: Path) -> str:

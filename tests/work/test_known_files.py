@@ -320,7 +320,12 @@ def test_a_new_start_in_the_same_place_does_not_hide_that_work_has_moved(home):
     own(solved(Path(PAXOS.name), FIRST))
     Path(PAXOS.name).rename(home / "kept")
     invoke("learn", "start", "paxos")
-    assert GONE in pack()
+    assert "are no longer in it" in pack()
+    book = open_workbook("paxos")
+    answer(book, SECOND)
+    book.remember(points={FIRST: 0, SECOND: 6})  # as after a grading of the whole lesson
+    graded(book)
+    assert "are no longer in it" in pack()
 
 
 def test_a_copy_in_which_nothing_was_written_is_not_missed():

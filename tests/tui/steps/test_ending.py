@@ -246,7 +246,9 @@ def test_a_pack_is_not_called_ready_if_the_steps_have_newer_work_elsewhere():
     folders = Progress(Preferences.of_user()).folders
     folders.choose(newer)
     folders.open(newer.lesson)
-    assert "saved newer work" in invoke("learn", "pack", "ping", "student").output
+    said = invoke("learn", "pack", "ping", "student").output
+    assert f"{newer.exercise} has answers that are not in the pack" in said
+    assert "ready to hand in" not in said
 
 
 @pytest.mark.long
