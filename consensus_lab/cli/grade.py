@@ -33,7 +33,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import NOT_STARTED, all_workbooks, names_a_path, open_workbook, open_workbooks
+from consensus_lab.work.opening import all_workbooks, how_to_start, names_a_path, open_workbook, open_workbooks
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 """The exit code for the status of a report. Any other status is a failure.
@@ -162,7 +162,7 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
         point_out_missing_dot("grade", typed, workbook)
     only = workbook.lesson.exercise_named(options["exercise"]).name if options["exercise"] else ""
     if not workbook.started and not own_tests and not names_a_path(typed):
-        tell(tr(NOT_STARTED, name=workbook.lesson.name))
+        tell(how_to_start(workbook.lesson))
     if options["again"] or options["debug"] or options["step"] is not None:
         exercise = only or first_failed(workbook)
         repeat_failing_case(workbook, exercise, options["debug"], options["step"], options["every"])

@@ -46,8 +46,8 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
 from consensus_lab.work.folders import Folders, notice_of_changes
 from consensus_lab.work.opening import (
-    NOT_STARTED,
     all_workbooks,
+    how_to_start,
     names_a_path,
     open_workbook,
     open_workbooks,
@@ -645,4 +645,4 @@ def pack_command(lesson: str, name: str | None, every: bool, whole_path: bool, u
 def require_started(book: Workbook) -> None:
     """Raise BadInput if the lesson has no folder here."""
     if not book.started:
-        raise BadInput(tr(NOT_STARTED, name=book.lesson.name))
+        raise BadInput(how_to_start(book.lesson))

@@ -24,7 +24,6 @@ from consensus_lab.work.written import is_untouched
 Tell = Callable[[str], None]
 """Gets a sentence on which file was taken, wherever that could be a surprise."""
 ONLY_A_COPY = "Using a copy of {path} in {folder}. Changes to that copy are not part of your work."
-NOT_STARTED = "{name} has not been started here: run 'consensus-lab learn start {name}'"
 ONLY_A_UNIT = "there is no lesson {name}. To name units of the course, use --unit {name}"
 CHOOSE_FROM_ARCHIVE = (
     "grade them with --path or --unit, or name an exercise by its class. To continue your own work, run: "
@@ -150,6 +149,10 @@ def workbook_of(
     if notice and book.started:
         tell(notice)
     return book
+
+
+def how_to_start(lesson: Lesson) -> str:
+    return tr("{name} has not been started here: run 'consensus-lab learn start {name}'", name=lesson.name)
 
 
 def all_workbooks(name: str, tell: Tell = _silent, lessons: Iterable[Lesson] | None = None) -> dict[str, Workbook]:
