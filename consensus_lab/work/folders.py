@@ -209,7 +209,8 @@ class Folders:
         if lesson.name in self._chosen:
             return ""
         in_use = book.exercise.resolve() if book else None
-        others = [other for other in self._search(lesson).other_folders if other.exercise.resolve() != in_use]
+        copies = self._search(lesson).other_folders(with_graded=book is None or is_blank(book))
+        others = [other for other in copies if other.exercise.resolve() != in_use]
         if not others:
             return self.notice_of_choice(book) if book else ""
         return tr(ALSO_IN, folders=tr(", ").join(other.typed for other in others[:MOST_NAMED]))

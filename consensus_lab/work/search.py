@@ -104,11 +104,12 @@ class Search:
                 books.append(Workbook(self._lesson, file))  # The learner has returned to a file that was read-only.
         return books
 
-    @property
-    def other_folders(self) -> list[Workbook]:
-        """The copies in which a step would work if the learner named them."""
-        graded = [each for each in self._listed if not each.is_template and not each.is_own_copy and each.is_written]
-        return [each.book for each in dict.fromkeys([*self._renamed, *graded]) if each not in self._usual]
+    def other_folders(self, *, with_graded: bool) -> list[Workbook]:
+        """The copies under other names here, and perhaps the graded ones anywhere. A step works there if it is told."""
+        copies = list(self._renamed)
+        if with_graded:
+            copies += [each for each in self._listed if not (each.is_template or each.is_own_copy) and each.is_written]
+        return [each.book for each in dict.fromkeys(copies) if each not in self._usual]
 
     # -- the choice ----------------------------------------------------------------------------------------------------
 

@@ -276,6 +276,7 @@ def test_nothing_writes_into_a_folder_that_was_only_graded(blank_here, home):
     draft.edit("def count(self):\n    pass\n")
     assert f"also in {students.exercise.parent}" in draft.notice
     assert contents(students.exercise.parent) == before
+    assert "also in" not in a_step().notice
 
 
 @pytest.mark.parametrize("name", ["raft", "paxos"])
