@@ -121,15 +121,23 @@ class Search:
         templates = self._with_work(self._templates_here) if with_templates else []
         own_copies = self._with_work(each for each in self._listed if each.is_own_copy)
 
-        copies = self._with_work(self._usual)[:1] or [each for each in own_copies if each in self._renamed]
-        if not copies and not own_copies:
-            copies = self._with_work(self._likely_renamed(to_write=to_write))
+        copies = self._copies_here(own_copies, to_write=to_write)
         if templates and not copies:
             copies = own_copies  # A step may have taken the template's answers into a copy that is far from here.
         if copies or templates:
             return self._furthest([*copies, *templates])
+
         listed = self._work_on_the_list(own_copies, to_write=to_write) if with_templates else own_copies
         return self._furthest(listed) if listed else self._untouched_copy()
+
+    def _copies_here(self, own_copies: list[Candidate], *, to_write: bool) -> list[Candidate]:
+        """The copies with work in the most usual place around the working folder that has any."""
+        usual = self._with_work(self._usual)
+        if usual:
+            return usual[:1]
+        if own_copies:  # Then a folder here in which the learner has never worked is more likely a friend's.
+            return [each for each in own_copies if each in self._renamed]
+        return self._with_work(self._likely_renamed(to_write=to_write))
 
     def _work_on_the_list(self, own_copies: list[Candidate], *, to_write: bool) -> list[Candidate]:
         own = own_copies + self._with_work(self._installed)
@@ -144,9 +152,13 @@ class Search:
     def _likely_renamed(self, *, to_write: bool) -> list[Candidate]:
         """A single folder of another name is probably the learner's, but several may be those of a whole class."""
         without_solutions = [each for each in self._renamed if not each.book.exercise.with_name(SOLUTIONS).exists()]
-        if to_write or len(without_solutions) == 1:
-            return without_solutions if len(without_solutions) == 1 else []
-        return self._renamed if len(self._renamed) == 1 else [each for each in self._renamed if each in self._listed]
+        if len(without_solutions) == 1:
+            return without_solutions
+        if to_write:
+            return []  # A folder with solutions may be a student's copy by hand, but also an author's own lesson.
+        if len(self._renamed) == 1:
+            return self._renamed
+        return [each for each in self._renamed if each in self._listed]
 
     def _untouched_copy(self) -> Workbook | None:
         started = [each for each in self._listed if each.is_own_copy]
