@@ -161,8 +161,6 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
     if not options["exercise"]:
         point_out_missing_dot("grade", typed, workbook)
     only = workbook.lesson.exercise_named(options["exercise"]).name if options["exercise"] else ""
-    if not workbook.started and not own_tests and not names_a_path(typed):
-        tell(how_to_start(workbook.lesson))
     if options["again"] or options["debug"] or options["step"] is not None:
         exercise = only or first_failed(workbook)
         repeat_failing_case(workbook, exercise, options["debug"], options["step"], options["every"])
@@ -170,6 +168,8 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
     is_for_credit = counts_for_credit(options)
     limits: dict[str, Any] = {"only": only, "patience": options["timeout"], "memory": options["memory"]}
     prints_json = str(options["json_file"]) == "-"
+    if not (workbook.started or own_tests or prints_json or names_a_path(typed)):
+        print_lines(how_to_start(workbook.lesson), "")
     printer = StagePrinter(workbook, only, options["every"], strict=strict, is_silent=prints_json)
     if own_tests is not None:
         from consensus_lab.grading.authoring.own_tests import grade_own_tests  # Only this option needs the fuzzer.

@@ -244,5 +244,7 @@ def test_a_lesson_that_was_never_started_is_graded_as_it_was_shipped(run: Run, f
     graded = run("consensus-lab", "grade", "two-phase-commit", "1")
     assert (graded.returncode, graded.stderr) == (1, "")
     assert "For a hint: consensus-lab learn hint 01_two_phase_commit 1" in graded.stdout
+    assert "has not been started here" in graded.stdout
+    assert "site-packages" not in graded.stdout
     assert list((tmp_path / "empty" / ".consensus-lab").glob("*.trace"))
     assert not list(fresh.glob("lib/python3.*/site-packages/consensus_lab/_lessons/*/.consensus-lab"))

@@ -291,9 +291,9 @@ def test_a_folder_without_any_lessons_work_does_not_hide_a_lesson(name):
 @pytest.mark.long
 @pytest.mark.usefixtures("has_chinese")
 def test_grading_a_lesson_that_has_not_been_started_says_so():
+    assert "run 'consensus-lab learn start 00_ping'" in said("grade", "ping")
     result = invoke("grade", "ping", "--json", "-")
     assert (result.exit_code, json.loads(result.stdout)["score"]) == (1, 0)
-    assert "run 'consensus-lab learn start 00_ping'" in result.stderr
 
 
 # -- work that is gone -------------------------------------------------------------------------------------------------
