@@ -52,6 +52,7 @@ def versions(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Versions]:
 def compared(case: str, versions: Versions, later: str, folder: Path) -> list[Difference]:
     kind, release, name = case.split(":")
     old = Release(release, versions, recorded_answers(case))
+    versions(later).forget_settings()
     then, now = KINDS[kind].compare(old, versions(later), name, folder)
     return list(differences(then, now))
 

@@ -48,6 +48,10 @@ class Version:
         exit_code, printed = self.call(folder, "product.command", *words)
         return exit_code, printed
 
+    def forget_settings(self) -> None:
+        """They list the files that were graded, so one case's commands would find the work of another."""
+        Path(self.environment["XDG_CONFIG_HOME"], "consensus-lab", "screen.json").unlink(missing_ok=True)
+
     def command_line(self, *words: str) -> list[str]:
         """Start it with `environment`. With -P, Python ignores a package in the current folder."""
         return [sys.executable, "-P", "-m", "consensus_lab", *words]
