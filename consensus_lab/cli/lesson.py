@@ -17,7 +17,7 @@ from consensus_lab.grading.authoring.adopting import adopt
 from consensus_lab.grading.authoring.lesson_check import LessonReport, check_lesson, incomplete
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.handing_out import notes_on
-from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in
+from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in, lessons
 from consensus_lab.grading.originals import original_file
 from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import relative_to_cwd, writing
@@ -100,6 +100,8 @@ def adopt_command(folders: tuple[str, ...]) -> None:
         click.echo(f"Students now start from your {folder / 'exercise.py'}. Commit or hand out {original} with it.")
         if Lesson(folder).is_project:
             click.echo("It earns no points, but no test can tell starting code from your own attempt, so check it.")
+        if not any(folder.samefile(installed.folder) for installed in lessons()):
+            click.echo("Kits and the site use the installed lessons, so install this repository again first.")
 
 
 def _folder_named(name: str) -> Path:

@@ -241,6 +241,17 @@ def test_an_attempt_is_not_adopted(code, reason):
     assert original_file(PING.parent).read_bytes() == original
 
 
+@pytest.mark.long
+def test_with_a_wheel_only_the_clone_is_adopted_and_has_to_be_installed_again(tmp_path, monkeypatch):
+    monkeypatch.setattr(lessons_module, "HOMES", (copy_lessons(tmp_path / "site-packages" / "_lessons"),))
+    monkeypatch.chdir(tmp_path)
+    copy_lessons(Path("lessons"))
+    by_name = invoke("lesson", "adopt", "ping")
+    assert (by_name.exit_code, "inside the installed package" in by_name.output) == (2, True)
+    by_folder = invoke("lesson", "adopt", str(PING.parent))
+    assert (by_folder.exit_code, "install this repository again" in by_folder.output) == (0, True)
+
+
 @pytest.mark.usefixtures("course")
 def test_a_file_with_an_added_exercise_is_the_template_and_its_answers_are_packed():
     append(PING, NEW_EXERCISE)

@@ -28,6 +28,8 @@ def adopt(folder: Path) -> None:
     as_written = lesson_in(folder)  # Such a lesson is read without its original.
     if as_written is None or not as_written.folder.with_name(PATH).is_file():
         raise BadInput(f"{folder} is not a lesson in the course's lessons/. No other lesson needs to be adopted")
+    if Workbook(Lesson(as_written.folder), file).is_inside_package:
+        raise BadInput(f"{folder} is inside the installed package. Name the lesson's folder in your lessons/ instead")
     answered = _answered_exercises(as_written)
     if answered:
         raise BadInput(NOT_BLANK.format(file=file, names=", ".join(answered)))
