@@ -16,6 +16,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.originals import is_only_reworded, original_file
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.steps.methods import is_unwritten
+from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.work.written import is_untouched
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lesson, copy_lessons
