@@ -421,8 +421,9 @@ def as_bad_input(*errors: type[Exception], where: str = "") -> Iterator[None]:
 PLAINER = {
     # marks and punctuation
     "✓": "+", "✗": "x", "·": ".", "…": "~", "–": "-", "×": "x", "→": ">", "↔": "=", "∅": "0",
+    "“": '"', "”": '"', "‘": "'", "’": "'",
     # the lines of drawings
-    "─": "-", "│": "|", "├": "|", "┤": "|", "┆": ":",
+    "─": "-", "│": "|", "├": "|", "┤": "|", "┆": ":", "╌": "-", "▶": ">", "◀": "<",
     # the bars of a small chart
     "▁": "_", "▂": "_", "▃": ".", "▄": ".", "▅": "-", "▆": "-", "▇": "^", "█": "^",
 }  # fmt: skip
@@ -438,12 +439,19 @@ def plainer(error: UnicodeError) -> tuple[str, int]:
     return replacement, error.end
 
 
+codecs.register_error("plainer", plainer)
+
+
+def with_plainer_signs(text: str, encoding: str) -> str:
+    """Replace the characters that an encoding lacks, for a stream that is not ours to reconfigure."""
+    return text.encode(encoding, "plainer").decode(encoding)
+
+
 def print_plainer_signs() -> None:
     """Make standard output and standard error replace the characters that their encoding lacks, such as ✓ by +.
 
     From here on they also escape control characters such as ESC, so that a user's text cannot control the terminal.
     """
-    codecs.register_error("plainer", plainer)
     for stream in (sys.stdout, sys.stderr):
         if isinstance(stream, io.TextIOWrapper):
             stream.reconfigure(errors="plainer")

@@ -11,7 +11,7 @@ import os
 import re
 import shutil
 import textwrap
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from contextlib import AbstractContextManager, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
@@ -24,12 +24,13 @@ from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.grading.failure import LOOK
-from consensus_lab.grading.lessons import Exercise
+from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import Report, Result, lending
-from consensus_lab.grading.workbook import Workbook, lesson_meant_instead
+from consensus_lab.grading.workbook import PRIVATE, Workbook, lesson_meant_instead
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
@@ -38,7 +39,13 @@ from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
 from consensus_lab.steps.path import lesson_after, system_for
 from consensus_lab.steps.searchable import can_search
-from consensus_lab.work.unit_progress import whole_lesson_notes
+from consensus_lab.work.unit_progress import (
+    finished_unit_notes,
+    in_order_of_steps,
+    is_further,
+    main_exercises,
+    whole_lesson_notes,
+)
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span
@@ -82,6 +89,10 @@ LOWEST_PAGE = 6
 TRY_AGAIN = (
     "Some tests could not be judged, but your earlier passes still count. Try again: consensus-lab grade {typed}"
 )
+MAIN_STEPS_PASSED = (
+    "The main steps are done: {count} of {count} exercises have passed. The rest count only if the whole lesson was "
+    "assigned."
+)
 
 
 # -- the whole report --------------------------------------------------------------------------------------------------
@@ -91,14 +102,13 @@ def report_lines(book: Workbook, report: Report, show_all: bool, notes: Iterable
     """Yield the whole report, which ends with one command to try next.
 
     With `show_all` it shows every failure at length. Otherwise it shows the first failure of each exercise, and only
-    the first exercise that has not passed gets the details.
+    the exercise to work on next gets the details.
     """
     yield title_line(book)
+    in_detail = pending_exercises(book, report)[:1]
     for name, results in report.exercises.items():
-        at_length = show_all or name == first_pending(report)  # whether a failure also shows the steps that led to it
-        yield from exercise_lines(
-            number_of(book, name), results, show_all, at_length=at_length, is_stage=book.lesson.is_project
-        )
+        at_length = show_all or name in in_detail  # whether a failure also shows the steps that led to it
+        yield from exercise_lines(book, results, show_all, at_length=at_length)
     yield from closing_lines(book, report, notes)
 
 
@@ -114,10 +124,18 @@ def number_of(book: Workbook, exercise_name: str) -> int:
     return numbers.get(exercise_name, 0)
 
 
-def first_pending(report: Report) -> str:
-    """Return the name of the first exercise that has not passed, or "" if there is none."""
+def pending_exercises(book: Workbook, report: Report) -> list[str]:
+    """Return the names of the exercises that have not passed, in the order in which to work on them.
+
+    A rule that is written but wrong comes before those that are still to be written. Otherwise the steps give the
+    order. The stages of a project build on each other, so they keep theirs.
+    """
     pending = [name for name in report.exercises if name not in report.passed and name not in report.absent]
-    return pending[0] if pending else ""
+    if book.lesson.is_project or len(pending) < 2:
+        return pending
+    ranks = {exercise.name: rank for rank, exercise in enumerate(in_order_of_steps(book))}
+    pending.sort(key=lambda name: ranks.get(name, len(ranks)))
+    return sorted(pending, key=lambda name: not first_failure(book, report.exercises[name]).written)
 
 
 def closing_lines(book: Workbook, report: Report, notes: Iterable[str]) -> Iterator[str]:
@@ -169,6 +187,19 @@ def not_passed(results: tuple[Result, ...]) -> list[Result]:
     return sorted(unsuccessful, key=lambda result: rank.get(result.status, 0))
 
 
+def first_failure(book: Workbook, results: tuple[Result, ...]) -> Result:
+    """Return the test to show for an exercise that has not passed.
+
+    If the exercise has several rules, one that is written comes first. The later parts of a project's stage build on
+    the earlier ones, so there the order alone decides.
+    """
+    unsuccessful = not_passed(results)
+    if book.lesson.is_project:
+        return unsuccessful[0]
+    of_written_rules = [result for result in unsuccessful if result.written and result.status != "skip"]
+    return (of_written_rules or unsuccessful)[0]
+
+
 def verdict(results: tuple[Result, ...]) -> str:
     """Sum up the tests of an exercise as a key of `VERDICTS`."""
     unsuccessful = not_passed(results)
@@ -182,8 +213,11 @@ def verdict(results: tuple[Result, ...]) -> str:
     return "begun" if some_test_passed else "not begun"
 
 
-def verdict_line(number: int, results: tuple[Result, ...]) -> str:
-    """Return the line with the result of an exercise, its points, its number and its title."""
+def verdict_line(number: int, results: tuple[Result, ...], main: Collection[str] = ()) -> str:
+    """Return the line with the result of an exercise, its points, its number and its title.
+
+    If the names of the lesson's `main` exercises are given, the line also marks a further exercise.
+    """
     status = verdict(results)
     # An optional stage that fails without a violation or an exception may just not be begun. Do not show it as failed.
     if status == "fail" and all(result.is_optional and not result.failure.has_raised for result in results):
@@ -194,24 +228,32 @@ def verdict_line(number: int, results: tuple[Result, ...]) -> str:
     earned = sum(result.earned for result in results)
     points = sum(result.points for result in results)
     first = results[0]  # Every result carries the name and the title of its exercise.
-    name = tr("{name} (extra)", name=first.exercise) if first.extra else first.exercise
-    name_and_title = tr("{name}: {title}", name=name, title=first.title)
-    return f"  {styled_verdict} {earned:>4g}/{points:<4g} {number} {name_and_title}"
+    label = exercise_label(number, first.exercise, first.title, main, is_extra=first.extra)
+    return f"  {styled_verdict} {earned:>4g}/{points:<4g} {label}"
 
 
-def exercise_lines(
-    number: int, results: tuple[Result, ...], show_all: bool, *, at_length: bool, is_stage: bool = False
-) -> Iterator[str]:
+def exercise_label(number: int, name: str, title: str, main: Collection[str], *, is_extra: bool) -> str:
+    """Return the words for an exercise in a table of points: its number and name, how it counts, and its title."""
+    if is_extra and name in main:  # It is a bonus in its lesson, but counts in full if its unit is assigned.
+        name = tr("{name} (extra, but a main step)", name=name)
+    elif is_extra:
+        name = tr("{name} (extra)", name=name)
+    elif number and is_further(name, main):  # A teacher's own class of tests has no number, and is no step.
+        name = tr("{name} (further)", name=name)
+    return f"{number} " + tr("{name}: {title}", name=name, title=title)
+
+
+def exercise_lines(book: Workbook, results: tuple[Result, ...], show_all: bool, *, at_length: bool) -> Iterator[str]:
     """Yield the verdict on an exercise, and below it the first failure, or all of them with `show_all`.
 
     With `at_length`, a failure also shows the steps that led to it. An unfinished stage of a project also gets a tick
     for each test that has passed.
     """
-    yield verdict_line(number, results)
+    yield verdict_line(number_of(book, results[0].exercise), results, main_exercises(book.lesson))
     status = verdict(results)
     if status in ("error", "absent") or (status == "not begun" and not at_length):
         return
-    tick = click.style("✓ ", fg="green") if is_stage and status != "pass" else ""
+    tick = click.style("✓ ", fg="green") if book.lesson.is_project and status != "pass" else ""
     for result in results:
         if result.status == "pass" and (tick or result.message):
             remark = f": {result.message}" if result.message else ""  # A test that passes may have one.
@@ -224,8 +266,9 @@ def exercise_lines(
             yield from failure_lines(failure, at_length)
             yield from command_lines(failure, indent=" " * 10)
     elif failures:
-        yield from failure_lines(failures[0], at_length)
-        yield from _other_failures(failures[1:])
+        first = first_failure(book, results)
+        yield from failure_lines(first, at_length)
+        yield from _other_failures([failure for failure in failures if failure is not first])
 
 
 def _other_failures(failures: list[Result]) -> Iterator[str]:
@@ -364,18 +407,18 @@ class StagePrinter(AbstractContextManager["StagePrinter"]):
             for line in report_lines(self._book, report, self._show_all, notes):
                 print_lines(line)  # Each line is printed at once, so that the marks need not wait for the lint.
             return
+        in_detail = pending_exercises(self._book, report)[:1]
         for name, results in report.exercises.items():
             if results != self._printed.get(name):
                 print_lines("")
-                self._print_stage(name, results, at_length=self._show_all or name == first_pending(report))
+                self._print_stage(name, results, at_length=self._show_all or name in in_detail)
         for line in closing_lines(self._book, report, notes):
             print_lines(line)
 
     def _print_stage(self, name: str, results: tuple[Result, ...], *, at_length: bool) -> None:
         if not self._printed:
             print_lines(title_line(self._book))
-        number = number_of(self._book, name)
-        print_lines(*exercise_lines(number, results, self._show_all, at_length=at_length, is_stage=True))
+        print_lines(*exercise_lines(self._book, results, self._show_all, at_length=at_length))
         self._printed[name] = results
 
 
@@ -383,27 +426,55 @@ class StagePrinter(AbstractContextManager["StagePrinter"]):
 
 
 def advice(book: Workbook, report: Report) -> Iterator[str]:
-    """Tell the student what to do next. Only the last line has a command."""
+    """Tell the student what to do next."""
     # An optional stage becomes required if it has found a fault in the required work, or was cut short.
     # `book.required` knows that only from the stored progress, and storing may have failed. So look at this report too.
     owed = {result.exercise for result in report.results if result.extra and not result.is_optional}
-    required = [exercise for exercise in book.lesson.exercises if exercise in book.required or exercise.name in owed]
-    failures = {name: not_passed(results) for name, results in report.exercises.items() if name not in report.absent}
+    owed |= {exercise.name for exercise in book.required}
+    owed |= main_exercises(book.lesson)  # A unit counts these in full, even one that is extra in its lesson.
+    required = {exercise.name: exercise for exercise in in_order_of_steps(book) if exercise.name in owed}
+    pending = pending_exercises(book, report)
 
-    if report.status == "unjudged" and any(failures.values()):
+    if report.status == "unjudged" and pending:
         yield "  " + tr(TRY_AGAIN, typed=book.typed)  # `typed` is how a command names this workbook
         return
     if report.errors:
         return
-    for exercise in required:
-        if failures.get(exercise.name):
-            first_failure = failures[exercise.name][0]
-            yield from _after_a_failure(book, report, exercise, first_failure)
+    for name in pending:
+        if name in required:
+            failure = first_failure(book, report.exercises[name])
+            yield from indented(main_steps_lines(book, report, names_units=not failure.written))
+            yield from _after_a_failure(book, report, required[name], failure)
             return
     if book.started and (report.passed or book.lesson.is_project):  # `started`: it is a student's copy
         passed = {*book.once_passed, *report.passed}
-        remaining = [exercise for exercise in required if exercise.name not in passed and exercise not in book.absent]
+        remaining = [each for each in required.values() if each.name not in passed and each not in book.absent]
         yield from indented(_after_a_pass(book, report, remaining))
+
+
+def passed_now(book: Workbook, report: Report) -> set[str]:
+    """Return the exercises that have passed in this report, and any others that have passed as they are now."""
+    return {*report.passed, *(name for name in book.passed if name not in report.exercises)}
+
+
+def has_passed_main_steps(book: Workbook, report: Report) -> bool:
+    """Return whether a lesson has main steps, and all of their exercises have passed."""
+    main = main_exercises(book.lesson)
+    return bool(main) and main <= passed_now(book, report)
+
+
+def main_steps_lines(book: Workbook, report: Report, *, names_units: bool = True) -> list[str]:
+    """Return what comes before the advice on an open exercise, if the student may already have done enough.
+
+    That is so if the main steps have passed. With `names_units`, it is also so if those of one unit have passed.
+    """
+    if not has_passed_main_steps(book, report):
+        return finished_unit_notes(book.lesson, passed_now(book, report)) if names_units else []
+    lines = [click.style(tr(MAIN_STEPS_PASSED, count=len(main_exercises(book.lesson))), fg="green")]
+    next_lesson = lesson_after(book.lesson)
+    if next_lesson is not None:
+        lines.append(tr("The next lesson: {way}", way=_way_to(next_lesson, book)))
+    return lines
 
 
 def point_out_missing_dot(subcommand: str, typed: str, opened: Workbook) -> None:
@@ -424,6 +495,9 @@ def point_out_missing_dot(subcommand: str, typed: str, opened: Workbook) -> None
 def announce_next(book: Workbook, exercise: Exercise) -> str:
     if book.lesson.is_project:
         return tr("Next is stage {number}: {question}", number=exercise.number, question=exercise.question)
+    if is_further(exercise.name, main_exercises(book.lesson)):
+        sentence = "To go further, work on exercise {number}: {question}"
+        return tr(sentence, number=exercise.number, question=exercise.question)
     return tr("Next is exercise {number}: {question}", number=exercise.number, question=exercise.question)
 
 
@@ -457,12 +531,16 @@ def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> 
     """Tell a student whose graded exercises have all passed what to do next.
 
     That is the first of the `remaining` exercises. If there is none, it is to grade again the exercises whose code has
-    changed since they passed (`book.stale`). If there are none of those either, it is the next lesson.
+    changed since they passed (`book.stale`). If there are none of those either, it is the next lesson. A further
+    exercise waits for all of the main steps.
     """
     # The `stale` exercises have changed since they passed. `book.typed` is how a command names the student's workbook.
-    if not remaining and not book.lesson.is_project:
-        remaining = [exercise for exercise in book.stale if exercise.name not in report.passed]
+    if not book.lesson.is_project:
+        main = main_exercises(book.lesson)
+        changed = [exercise for exercise in book.stale if exercise.name not in report.passed]
+        remaining = sorted([*remaining, *changed], key=lambda exercise: is_further(exercise.name, main))
     if remaining:
+        yield from main_steps_lines(book, report)
         yield announce_next(book, remaining[0])
         yield tr(
             "To grade only this one: consensus-lab grade {typed} {number}", number=remaining[0].number, typed=book.typed
@@ -474,15 +552,20 @@ def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> 
         return
 
     yield from survived_lines(book, report)
+    yield from extra_lines(book, report)
+    if not _lacks_required(book, report):
+        yield from _own_board_lines(book)
+    yield from end_of_lesson(book, report)
+
+
+def extra_lines(book: Workbook, report: Report) -> Iterator[str]:
+    """Name the optional exercises or stages that are still open."""
     for stage in open_extras(book):
         if stage.name not in report.passed:
             if book.lesson.is_project:
                 yield tr("Stage {number} is optional, and earns extra points.", number=stage.number)
             else:
                 yield tr("Exercise {number} is optional, and earns extra points.", number=stage.number)
-    if not _lacks_required(book, report):
-        yield from _own_board_lines(book)
-    yield from end_of_lesson(book, report)
 
 
 def _lacks_required(book: Workbook, report: Report) -> bool:
@@ -511,11 +594,26 @@ def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
         if not _lacks_required(book, report):
             yield tr("The project is done." if is_project else "The lesson is done.")
     elif _lacks_required(book, report):
-        yield tr("The next lesson: consensus-lab learn start {name}", name=next_lesson.name)
+        yield tr("The next lesson: {way}", way=_way_to(next_lesson, book))
     elif is_project:
-        yield tr("The project is done. The next one: consensus-lab learn start {name}", name=next_lesson.name)
+        yield tr("The project is done. The next one: {way}", way=_way_to(next_lesson, book))
     else:
-        yield tr("The lesson is done. The next one: consensus-lab learn start {name}", name=next_lesson.name)
+        yield tr("The lesson is done. The next one: {way}", way=_way_to(next_lesson, book))
+
+
+def _way_to(lesson: Lesson, finished: Workbook) -> str:
+    """Return the lesson's folder if it is beside the finished one, as in lessons/, or else a command to copy it."""
+    command = f"consensus-lab learn start {lesson.name}"
+    folder = finished.exercise.parent
+    is_from_archive = PRIVATE in folder.parts
+    if finished.exercise.name != "exercise.py" or is_from_archive:
+        return command
+    beside = Path(os.path.normpath(folder / os.pardir / lesson.name))
+    if os.path.isfile(beside / "exercise.py"):
+        return shell_word(beside)
+    if os.path.samefile(folder, os.curdir):  # Without a folder, the command would put one copy inside the other.
+        return f"{command} {shell_word(beside)}"
+    return command
 
 
 def survived_lines(book: Workbook, report: Report | None) -> Iterator[str]:
@@ -721,8 +819,11 @@ def shortened_pass(lines: list[str], width: int, height: int) -> list[str]:
     rows = rows_of([line for line in lines if line], width)
     if len(rows) <= height:
         return [*rows, ""][:height]
-    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
-    return [*rows[: max(height - 1, 1)], omission]
+    return [*rows[: max(height - 1, 1)], omission_row()]
+
+
+def omission_row() -> str:
+    return click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
 
 
 def shortened_details(details: list[str], width: int, height: int) -> list[str]:
@@ -731,7 +832,7 @@ def shortened_details(details: list[str], width: int, height: int) -> list[str]:
     A plain text loses its end. A run of numbered steps loses its first steps instead, because its last steps and the
     states after them show what went wrong.
     """
-    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
+    omission = omission_row()
     lines = [INDENT + line for line in details]
     end_of_steps = 0
     for index, line in enumerate(details):

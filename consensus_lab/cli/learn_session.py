@@ -52,6 +52,7 @@ from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
 from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.unit_progress import main_exercises
 
 PAUSE = 0.1
 """The seconds between two checks whether the file has changed."""
@@ -182,8 +183,7 @@ class LearnSession:
         if self.report is None:
             return None
         results = self.report.exercises.get(self.exercise.name, ())
-        failures = grade_report.not_passed(results)
-        return failures[0] if failures else None
+        return grade_report.first_failure(self.book, results) if grade_report.not_passed(results) else None
 
     def _read_files(self) -> bytes:
         """Return the joined contents of the student's file and of the other files that are graded with it."""
@@ -454,7 +454,8 @@ class LearnSession:
         failure = self._failure
         if self.report is None or failure is None or self._picture is None:
             return []
-        verdict = grade_report.verdict_line(self.exercise.number, self.report.exercises[self.exercise.name])
+        results = self.report.exercises[self.exercise.name]
+        verdict = grade_report.verdict_line(self.exercise.number, results, main_exercises(self.book.lesson))
         headline = INDENT + click.style(failure.shown.headline, bold=True)
         cause = [f"{INDENT}{failure.number} {failure.name}", headline]
         notes = list(grade_report.indented([*self.report.errors, *self.report.notes]))
@@ -556,17 +557,14 @@ class LearnSession:
         notes = [*grade_report.indented([*self.report.errors, *self.report.notes]), ""]
         # Only a failed test is shortened. The verdicts "error" and "absent" are always shown in full.
         if free_rows is not None and failure and grade_report.verdict(results) not in ("error", "absent"):
-            verdict_line = grade_report.verdict_line(self.exercise.number, results)
+            verdict_line = grade_report.verdict_line(self.exercise.number, results, main_exercises(self.book.lesson))
             yield verdict_line
             more = [INDENT + tr("Press v for the whole picture.")] if failure.picture else []
             rows_for_failure = free_rows - len(rows_of([verdict_line, *more, *notes], width))
             yield from short_failure(failure, width, rows_for_failure)
             yield from more
         elif results:
-            is_stage = self.book.lesson.is_project
-            yield from grade_report.exercise_lines(
-                self.exercise.number, results, show_all=False, at_length=True, is_stage=is_stage
-            )
+            yield from grade_report.exercise_lines(self.book, results, show_all=False, at_length=True)
             if failure:
                 # Tell the student which command shows this failure.
                 yield from grade_report.way_to_see(self.report, failure)
@@ -617,10 +615,15 @@ class LearnSession:
         side_trips = [lesson.short for lesson in side_lessons(self.book.lesson) if lesson != next_lesson]
         if side_trips:
             yield tr("Side trips, for 'consensus-lab learn continue': {names}", names=tr(", ").join(side_trips))
+        yield from self._offers_of_extras()
+
+    def _offers_of_extras(self) -> Iterator[str]:
         for extra in grade_report.open_extras(self.book):
             values = {"number": extra.number, "question": extra.question}
-            if is_project:
+            if self.book.lesson.is_project:
                 yield tr("Press {number} for an extra stage: {question}", **values)
+            elif extra.name in main_exercises(self.book.lesson):
+                yield tr("Press {number} for an exercise that the main steps still need: {question}", **values)
             else:
                 yield tr("Press {number} for an extra exercise: {question}", **values)
 

@@ -1,4 +1,4 @@
-"""Chooses the one failure that plain pytest shows, and fits it into a few rows with the words of `grade`."""
+"""Chooses the one failure that plain pytest shows, and says what to do next, with the words of `grade`."""
 
 from __future__ import annotations
 
@@ -10,34 +10,36 @@ from dataclasses import dataclass
 import click
 
 from consensus_lab.cli import is_terminal
+from consensus_lab.cli.fitted_failure import fitted_failure, whole_failure
 from consensus_lab.cli.grade_report import (
     INDENT,
-    PictureParts,
     advice,
     announce_next,
     end_of_lesson,
-    indented,
-    not_passed,
+    extra_lines,
+    first_failure,
+    has_passed_main_steps,
+    main_steps_lines,
     number_of,
-    picture_lines,
+    passed_now,
+    pending_exercises,
     rows_of,
-    shortened_details,
     survived_lines,
     way_to_see,
 )
 from consensus_lab.grading.exercise_text import class_block
-from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.pytest_plugin.plain_run import TestedLesson
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.steps.path import path_lessons
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.unit_progress import is_further, main_exercises
 from consensus_lab.work.written import answers_only_in, is_blank
 
-SEE_MORE = "To see more, add -v, or run: consensus-lab grade {typed}"
+SEE_MORE = "To see more: consensus-lab grade {typed}"
 
 
 @dataclass(frozen=True)
@@ -47,85 +49,133 @@ class ShownFailure:
     book: Workbook
     report: Report
     result: Result
+    whole_exercises: Report  # the report without the exercises of which only some tests were selected
 
     @property
-    def _typed(self) -> str:
-        """The arguments with which a command names this exercise."""
-        number = number_of(self.book, self.result.exercise)
-        return f"{self.book.typed} {number}" if number else self.book.typed
+    def _number(self) -> int:
+        return number_of(self.book, self.result.exercise)
+
+    @property
+    def is_further(self) -> bool:
+        return is_further(self.result.exercise, main_exercises(self.book.lesson))
+
+    @property
+    def _follows_main_steps(self) -> bool:
+        return self.is_further and has_passed_main_steps(self.book, self.whole_exercises)
+
+    @property
+    def is_only_an_offer(self) -> bool:
+        """Whether the student has done the main steps and not begun this exercise. Then there is no failure to show."""
+        return self._follows_main_steps and not self.result.written
+
+    # -- the last lines ------------------------------------------------------------------------------------------------
+
+    def progress_lines(self) -> list[str]:
+        """Say if the student may have done enough in spite of this failure."""
+        if self._follows_main_steps:
+            lines = main_steps_lines(self.book, self.whole_exercises)
+            return [*lines, _way_to_hand_in(self.book)] if self.is_only_an_offer else lines
+        if self.result.written or has_passed_main_steps(self.book, self.whole_exercises):
+            return []
+        return main_steps_lines(self.book, self.whole_exercises)
 
     def way_to_see(self) -> list[str]:
         return [line.strip() for line in way_to_see(self.report, self.result)] if self.result.written else []
 
-    def advice(self) -> list[str]:
-        lines = []
-        number = number_of(self.book, self.result.exercise)
-        if number and self.result.status == "fail":
+    def advice(self, *, is_abridged: bool) -> list[str]:
+        """What to do next. `grade` is offered only if the failure `is_abridged`, because then it shows more."""
+        lines = self.progress_lines()
+        if self.is_only_an_offer:
+            lines += self._next_rule()
+        if self._number and self.result.status == "fail":
             hint = "For a hint: consensus-lab learn hint {typed} {number}"
-            lines.append(tr(hint, typed=self.book.typed, number=number))
-        return [*lines, tr(SEE_MORE, typed=self._typed), *self.way_to_see()]
+            lines.append(tr(hint, typed=self.book.typed, number=self._number))
+        if is_abridged:
+            lines.append(tr(SEE_MORE, typed=self._arguments_of_grade()))
+        return [*lines, *self.way_to_see()]
 
-    def rows(self, width: int, height: int, *, names_lesson: bool) -> list[str]:
-        """Describe the failure in `height` rows. Its heading and its first sentence are always whole."""
+    def _arguments_of_grade(self) -> str:
+        typed = f"{self.book.typed} {self._number}" if self._number else self.book.typed
+        if self.result.exercise in self.whole_exercises.exercises:
+            return typed
+        return f"{typed} --all"  # A test that was not selected may fail first.
+
+    # -- the failure itself --------------------------------------------------------------------------------------------
+
+    def heading(self, width: int, *, names_lesson: bool) -> list[str]:
+        """The name of the test, or else the rule to write next, and the first sentence. These are never cut."""
         result = self.result
         if not result.written:
-            heading = self._next_rule()
+            lines = self._next_rule()
         else:
-            heading = [str(self.book.exercise)] if names_lesson else []
+            lines = self._place_lines(names_lesson=names_lesson)
             if result.status != "error":  # If the code did not load, the test's name would say nothing about it.
-                heading.append(f"{result.number} {result.name}")
-        rows = [*heading, INDENT + click.style(result.shown.headline, bold=True)]
-        room = height - len(rows_of(rows, width))
-        if is_terminal(sys.stdout):  # As with `grade`, a pipe gets the sentence in one line, where a search finds it.
-            rows = rows_of(rows, width)
-        if not result.written:
-            return rows
-        picture = result.picture if _can_draw() else None
-        details = details_beside(result.shown.beside_board(), picture)
-        detail_rows = rows_of(list(indented(details)), width)
-        if len(detail_rows) > room:
-            return rows + shortened_details(details, width, max(room, 1))
-        if picture is None or len(detail_rows) == room:
-            return rows + detail_rows
-        return rows + detail_rows + _picture_rows(picture, width, room - len(detail_rows))
+                lines.append(f"{result.number} {result.name}")
+        lines.append(INDENT + click.style(result.shown.headline, bold=True))
+        # As with `grade`, a pipe gets the sentence in one line, where a search finds it.
+        return rows_of(lines, width) if is_terminal(sys.stdout) else lines
+
+    def details(self, width: int, height: int) -> list[str]:
+        return fitted_failure(self.result, width, height) if self.result.written else []
+
+    def fits(self, width: int, height: int) -> bool:
+        """Whether these rows have room for all that `grade` would show of this failure."""
+        return not self.result.written or self.details(width, height) == whole_failure(self.result, width)
+
+    def _place_lines(self, *, names_lesson: bool) -> list[str]:
+        """Where the rule is, unless the picture has its lines. Among several lessons, the file is always named."""
+        picture = self.result.picture
+        has_lines = picture is not None and bool(picture.path.lines)
+        rules = self.book.lesson.exercise(self._number).rules if self._number else ()
+        if rules and not has_lines and self.result.status == "fail":
+            method = rules[0] if len(rules) == 1 else ""  # We cannot tell which of several rules is at fault.
+            return [_place_of(self.book, self.result.exercise, method)]
+        return [str(self.book.exercise)] if names_lesson else []
 
     def _next_rule(self) -> list[str]:
         """Name the exercise to work on, and the place of the rule that its test has missed."""
-        number = number_of(self.book, self.result.exercise)
-        lines = [announce_next(self.book, self.book.lesson.exercise(number))] if number else []
-        return [*lines, INDENT + _place_of(self.result.failure.unwritten_rule, self.book)]
+        lines = [announce_next(self.book, self.book.lesson.exercise(self._number))] if self._number else []
+        class_name, _, method = self.result.failure.unwritten_rule.rpartition(".")
+        return [*lines, INDENT + _place_of(self.book, class_name, method)]
 
 
 def failure_to_show(lessons: Iterable[TestedLesson]) -> ShownFailure | None:
-    """The first failure of a rule that is written. Otherwise the first rule to write, in a begun lesson if possible."""
-    failures = [failed for tested in lessons for failed in _failures_in(tested)]
+    """The failure to work on next. Among several lessons, that is the first one of the most urgent kind."""
+    failures = [failed for failed in map(_next_failure_in, lessons) if failed is not None]
+    if len(failures) < 2:
+        return failures[0] if failures else None
     of_written_rules = [failed for failed in failures if failed.result.written]
-    in_begun_lessons = [failed for failed in failures if not is_blank(failed.book)]
-    candidates = of_written_rules or in_begun_lessons or failures
-    return candidates[0] if candidates else None
+    in_main_steps = [failed for failed in failures if not failed.is_further]
+    in_begun_lessons = [failed for failed in in_main_steps if not is_blank(failed.book)]
+    on_the_path = [failed for lesson in path_lessons() for failed in in_main_steps if failed.book.lesson == lesson]
+    return (of_written_rules or in_begun_lessons or on_the_path or failures)[0]
 
 
-def _failures_in(tested: TestedLesson) -> list[ShownFailure]:
-    """One failure for each exercise that has any, with the optional exercises last."""
-    if tested.book is None or tested.report is None:
-        return []
+def _next_failure_in(tested: TestedLesson) -> ShownFailure | None:
+    book = tested.book
+    report = tested.report
+    whole_exercises = tested.on_whole_exercises()
+    if book is None or report is None or whole_exercises is None:
+        return None
     reported = {test for test, outcome in tested.outcomes.items() if outcome.failed}
-    failures = []
-    for results in tested.report.exercises.values():
-        candidates = [result for result in not_passed(results) if result.id in reported]
-        # Later parts of a project's stage build on the earlier ones, so there the order alone decides.
-        written = [] if tested.book.lesson.is_project else [result for result in candidates if result.written]
-        if candidates:
-            failures.append(ShownFailure(tested.book, tested.report, (written or candidates)[0]))
-    failures.sort(key=lambda failed: failed.result.extra)
-    # All stages test the same file, so a later one also fails for whatever the student has not begun.
-    return failures[:1] if tested.book.lesson.is_project else failures
+    for name in pending_exercises(book, report):
+        results = report.exercises[name]
+        failed = tuple(result for result in results if result.id in reported)
+        if failed:
+            return ShownFailure(book, report, first_failure(book, failed), whole_exercises)
+        # An extra exercise does not make pytest fail. It is still shown if it is written, or if its unit needs it.
+        # Nobody can tell whether a project's extra stage is written, because all stages test the same file.
+        extra = first_failure(book, results)
+        is_open_extra = extra.extra and extra.status == "fail" and extra.id in tested.outcomes
+        if is_open_extra and not book.lesson.is_project and (extra.written or name in main_exercises(book.lesson)):
+            return ShownFailure(book, report, extra, whole_exercises)
+    return None
 
 
-def _place_of(rule: str, book: Workbook) -> str:
-    """The file and the line of a rule such as "Voter.vote", in the form that editors turn into a link."""
-    class_name, _, method = rule.rpartition(".")
-    definition = re.compile(rf"\bdef +{re.escape(method)}\(")
+def _place_of(book: Workbook, class_name: str, method: str) -> str:
+    """The file and the line of a method, or else of its class, in the form that editors turn into a link."""
+    pattern = rf"\bdef +{re.escape(method)}\(" if method else rf"\bclass +{re.escape(class_name)}[(:]"
+    definition = re.compile(pattern)
     for file in (book.exercise, *companions(book.lesson, book.exercise).values()):
         text = read_text(file, "replace")
         block = class_block(text, class_name) if class_name else (0, len(text))
@@ -136,34 +186,18 @@ def _place_of(rule: str, book: Workbook) -> str:
     return str(book.exercise)
 
 
-def _picture_rows(picture: Comparison, width: int, height: int) -> list[str]:
-    """The largest form of a picture that fits. The lines of the student's code explain most, so they stay longest."""
-    omission = click.style(INDENT + tr("... 'consensus-lab grade' shows the rest."), dim=True)
-    if picture.sections:  # A project's report begins with what matters most, so it loses its end.
-        rows = picture_lines(picture, width)
-        return rows if len(rows) <= height else [*rows[: height - 1], omission]
-    parts = PictureParts(picture, width)
-    for panels in (parts.panels, parts.without_speech, parts.only_changes, []):
-        if len(panels) + len(parts.path) <= height:
-            return [*panels, *parts.path]
-    return [omission]
-
-
-def _can_draw() -> bool:
-    """A pipe on Windows may have an encoding without the lines of a picture, which pytest would print as escapes."""
-    try:
-        "│╌▶".encode(getattr(sys.stdout, "encoding", None) or "utf-8")
-    except UnicodeEncodeError:
-        return False
-    return True
-
-
 def lines_after_a_pass(book: Workbook, report: Report) -> list[str]:
     """Lead on to the next exercise, or from a finished lesson to the next one and to handing in."""
-    if not book.is_finished or book.stale:
-        return [line.strip() for line in advice(book, report)]
-    hand_in = tr('To hand in: consensus-lab learn pack --all "Your Name"')
+    open_main_steps = main_exercises(book.lesson) - passed_now(book, report) - {each.name for each in book.absent}
+    if not book.is_finished or book.stale or open_main_steps:
+        lines = [line.strip() for line in advice(book, report)]
+        return [*lines, _way_to_hand_in(book)] if has_passed_main_steps(book, report) else lines
+    summary = [*survived_lines(book, report), *extra_lines(book, report)]
+    return [*summary, *end_of_lesson(book, report), _way_to_hand_in(book)]
+
+
+def _way_to_hand_in(book: Workbook) -> str:
     packed = Folders.of_user().find_to_grade(book.lesson)
     if packed is not None and answers_only_in(book, packed):  # With --all, the pack would get another file.
-        hand_in = tr('To hand in this file: consensus-lab learn pack {typed} "Your Name"', typed=book.typed)
-    return [*survived_lines(book, report), *end_of_lesson(book, report), hand_in]
+        return tr('To hand in this file: consensus-lab learn pack {typed} "Your Name"', typed=book.typed)
+    return tr('To hand in: consensus-lab learn pack --all "Your Name"')

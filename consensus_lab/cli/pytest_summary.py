@@ -1,4 +1,6 @@
-"""Ends a plain run of pytest in one screen: the points, one failure, and what to do next.
+"""Ends a plain run of pytest with the points, one failure, and what to do next.
+
+The last screen belongs to the failure. Of the table of points, only the total must stay in sight.
 
 pytest still gets the whole message of every failure, so its reports and an editor's test panel have them all. We only
 keep the lessons' tests out of its two lists in the terminal, unless the user has asked for those.
@@ -9,6 +11,7 @@ from __future__ import annotations
 import math
 import os
 import re
+import shutil
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
@@ -16,23 +19,24 @@ from contextlib import contextmanager
 import click
 import pytest
 
-from consensus_lab.cli import is_terminal
+from consensus_lab.cli import is_terminal, with_plainer_signs
 from consensus_lab.cli.grade_report import indented, rows_of
 from consensus_lab.cli.next_failure import ShownFailure, failure_to_show, lines_after_a_pass
+from consensus_lab.cli.points_table import PointsTable
 from consensus_lab.grading.grade import LESSON_TESTS
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun, TestedLesson
 from consensus_lab.grading.reports import lending, without_repeats
-from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
-from consensus_lab.language.line_breaks import beginning, columns
+from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import program_to_type, runnable
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.written import is_blank
 
 SCREEN_ROWS = 30
-ROWS_OF_PYTEST = 8
-"""The rows that are not ours: pytest's heading, progress and last line, the line above the points, and the prompt."""
+"""The height that we assume if the window's is unknown."""
+ROWS_OF_OTHERS = 2
+"""pytest's last line, and the shell's prompt."""
 ASKS_FOR_FAILURES = re.compile(r"--tb|--report-chars|-[lqsvx]*r")
 """Matches the beginning of an argument with which a user chooses how pytest shows failures."""
 ELSEWHERE = "Your answers are not in {here}, but in {there}. To grade them, run:"
@@ -76,30 +80,41 @@ class PlainRunSummary:
         if self._config.option.collectonly:
             return
         table = self._table()
-        notes = self._notes()
-        if table:
+        below_table = self._notes()
+        if self._lessons:
             title = tr("points")
             extra_columns = columns(title) - len(title)  # pytest takes a Chinese character for one column.
             terminalreporter.write_sep("=", title, fullwidth=self._width - extra_columns)
-        self._print([*table, *self._rows(notes)])
+            self._print(table.rows(self._width))
+            below_table.insert(0, table.total())
+        self._print(self._rows(below_table))
 
         # A blank file has no next rule to write if the student's answers are elsewhere.
         failed = failure_to_show(tested for tested in self._lessons if not self._work_instead_of(tested.book))
+        on_other_files = self._lines_on_other_files()
         if failed is None:
             advice = self._advice_after_a_pass(terminalreporter)
+        elif self._shows_everything:
+            advice = [*failed.progress_lines(), *failed.way_to_see()]
+        elif failed.is_only_an_offer:
+            advice = failed.advice(is_abridged=False)
         else:
-            advice = failed.way_to_see() if self._shows_everything else failed.advice()
-        self._last_lines = [*advice, *self._lines_on_other_files()]
-        if failed is not None and not self._shows_everything:
-            other_rows = ROWS_OF_PYTEST + len(table) + self._height([*notes, *self._last_lines])
-            self._print_failure(failed, room=SCREEN_ROWS - other_rows)
+            advice = self._print_failure(failed, other_rows=self._height([*below_table, *on_other_files]))
+        self._last_lines = [*advice, *on_other_files]
 
-    def _print_failure(self, failed: ShownFailure, room: int) -> None:
-        has_several_lessons = len(self._lessons) > 1
-        if has_several_lessons:  # Their table may fill the screen by itself.
-            room = SCREEN_ROWS // 2
-        rows = failed.rows(self._width, room - 1, names_lesson=has_several_lessons)
-        self._print(["", *rows])
+    def _print_failure(self, failed: ShownFailure, other_rows: int) -> list[str]:
+        """Print as much of a failure as the window has room for, and return the advice that is to follow it."""
+        heading = failed.heading(self._width, names_lesson=len(self._lessons) > 1)
+        window_rows = shutil.get_terminal_size(fallback=(self._width, SCREEN_ROWS)).lines
+        room = window_rows - ROWS_OF_OTHERS - other_rows - self._height(heading)
+        advice = failed.advice(is_abridged=False)
+        if not failed.fits(self._width, room - self._height(advice)):
+            advice = failed.advice(is_abridged=True)
+        room -= self._height(advice)
+        details = failed.details(self._width, room)
+        gap = [""] if len(details) < room else []
+        self._print([*gap, *heading, *details])
+        return advice
 
     def pytest_unconfigure(self) -> None:
         """What to do next stands directly above the prompt."""
@@ -108,31 +123,10 @@ class PlainRunSummary:
 
     # -- the points ----------------------------------------------------------------------------------------------------
 
-    def _table(self) -> list[str]:
-        """A row for each exercise of a single lesson, or else for each lesson, and one with the total."""
-        groups: dict[str, list[CollectedTest]] = {}
-        if len(self._lessons) == 1:
-            for test in self._lessons[0].tests:
-                groups.setdefault(test["title"], []).append(test)
-        else:
-            for path, tested in self._run.lessons.items():
-                if tested.tests:
-                    groups[str(relative_to_cwd(path.parent))] = _required(tested.tests)
-        if not groups:
-            return []
-        rows = []
-        for name, tests in groups.items():
-            earned, worth = self._points_of(tests)
-            row = tr("{earned:>4g} of {worth:<4g} {name}", earned=earned, worth=worth, name=name)
-            rows.append(row if columns(row) <= self._width else beginning(row, self._width - 1) + "…")
-        earned, worth = self._points_of([test for tested in self._lessons for test in _required(tested.tests)])
-        return [*rows, tr("{earned:>4g} of {worth:<4g} in all", earned=earned, worth=worth)]
-
-    def _points_of(self, tests: Sequence[CollectedTest]) -> tuple[float, float]:
-        """Return the points that these tests have earned, and the points that they are worth."""
-        earned = sum(self._run.ledger.earned.get(test["id"], 0.0) for test in tests)
-        worth = sum(test["points"] for test in tests)
-        return earned, worth
+    def _table(self) -> PointsTable:
+        lessons = self._run.lessons.items()
+        by_folder = {str(relative_to_cwd(path.parent)): tested for path, tested in lessons if tested.tests}
+        return PointsTable(by_folder, self._run.ledger.earned)
 
     def _notes(self) -> list[str]:
         """Why points are missing or uncertain. The note on halved points names tests, so it needs the whole list."""
@@ -206,7 +200,9 @@ class PlainRunSummary:
 
     def _print(self, rows: Iterable[str]) -> None:
         writer = self._config.get_terminal_writer()
-        for row in map(runnable, rows):
+        # For a row that a pipe on Windows cannot encode, pytest would print escapes.
+        encoding = getattr(sys.stdout, "encoding", None) or "utf-8"
+        for row in (with_plainer_signs(runnable(row), encoding) for row in rows):
             writer.line(row if writer.hasmarkup else click.unstyle(row))
 
 
@@ -231,11 +227,6 @@ def _left_out_of_lists(reporter: pytest.TerminalReporter, reports: Sequence[pyte
         yield
     finally:
         reporter.stats.update(complete)
-
-
-def _required(tests: list[CollectedTest]) -> list[CollectedTest]:
-    """A total leaves out the optional exercises, unless nothing else was run."""
-    return [test for test in tests if not test["extra"]] or tests
 
 
 def _folders_of(books: Sequence[Workbook]) -> str:

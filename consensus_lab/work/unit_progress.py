@@ -8,10 +8,10 @@ work. Wherever a whole lesson is graded, its total says so.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
 
-from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -22,6 +22,7 @@ from consensus_lab.work.progress import in_words
 from consensus_lab.work.written import answered_in
 
 WHOLE_LESSON = "This total is for the whole lesson. 'grade --unit {names}' counts only the main steps."
+SOME_UNITS = "This lesson serves several units. Its main steps have passed for {finished}, but not for {unfinished}."
 
 
 def units_of(lesson: Lesson) -> list[Unit]:
@@ -29,6 +30,42 @@ def units_of(lesson: Lesson) -> list[Unit]:
     with suppress(BadInput):  # Whoever opens the steps reports their mistake.
         return [unit for unit in units_with(lesson) if any(task.lesson == lesson.name for task in tasks_of(unit))]
     return []
+
+
+def main_exercises(lesson: Lesson) -> frozenset[str]:
+    """The names of a lesson's exercises in the main steps of any unit. Empty for a project, or without steps."""
+    return frozenset(name for unit in units_of(lesson) for name in _exercises_for(unit, lesson))
+
+
+def _exercises_for(unit: Unit, lesson: Lesson) -> list[str]:
+    return [task.exercise for task in tasks_of(unit) if task.lesson == lesson.name]
+
+
+def is_further(exercise_name: str, main: Collection[str]) -> bool:
+    """If a lesson has no `main` exercises, it is only ever assigned as a whole, and so it has no further ones."""
+    return bool(main) and exercise_name not in main
+
+
+def in_order_of_steps(book: Workbook) -> list[Exercise]:
+    """The exercises of the main steps, then the further ones, and at last those that only earn extra points."""
+    main = main_exercises(book.lesson)
+    in_main_steps = [exercise for exercise in book.in_order if exercise.name in main]
+    others = [exercise for exercise in book.in_order if exercise.name not in main]
+    return [*in_main_steps, *sorted(others, key=lambda exercise: exercise.extra)]
+
+
+def finished_unit_notes(lesson: Lesson, passed: Collection[str]) -> list[str]:
+    """If a lesson serves several units, and has all that some of them need, a sentence that names them."""
+    finished = []
+    unfinished = []
+    for unit in units_of(lesson):
+        if all(name in passed for name in _exercises_for(unit, lesson)):
+            finished.append(name_of(unit))
+        else:
+            unfinished.append(name_of(unit))
+    if not finished or not unfinished:
+        return []
+    return [tr(SOME_UNITS, finished=tr(", ").join(finished), unfinished=tr(", ").join(unfinished))]
 
 
 def progress_lines(books: Mapping[str, Workbook]) -> Iterator[str]:

@@ -1,19 +1,22 @@
-"""Plain pytest ends in one screen, and stays ordinary pytest."""
+"""Plain pytest gives its last screen to one failure, and stays ordinary pytest."""
 
 import os
 import re
 import shlex
 import subprocess
 import sys
+from contextlib import suppress
 from pathlib import Path
 from xml.etree import ElementTree
 
+import click
 import pytest
 
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.line_breaks import columns
+from consensus_lab.work.unit_progress import in_order_of_steps
 from tests.shipped_lessons import copy_lessons
 from tests.work.students import answer
 
@@ -28,7 +31,7 @@ def elsewhere(tmp_path, monkeypatch):
 
 
 def pytest_on(*words, **variables):
-    environment = {name: value for name, value in os.environ.items() if name != "CI"}
+    environment = {name: value for name, value in os.environ.items() if name not in ("CI", "LINES")}
     environment |= {"COLUMNS": "100", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONUTF8": "1", **variables}
     command = [sys.executable, "-P", "-m", "pytest", *words]
     ran = subprocess.run(command, env=environment, capture_output=True, encoding="utf-8", check=False)
@@ -39,6 +42,29 @@ def pytest_on(*words, **variables):
 
 def rows_of(output):
     return sum(len(range(0, columns(line), 100)) or 1 for line in output.splitlines())
+
+
+def from_the_total(output):
+    """The table of points may scroll away, but not its last row."""
+    return output[re.search(r"^.*(in all|总分)", output, re.MULTILINE).start() :]
+
+
+def in_a_window(*words, height, width):
+    """The rows that pytest prints in a terminal of this size."""
+    pty = pytest.importorskip("pty")
+    termios = pytest.importorskip("termios")
+    ours, its = pty.openpty()
+    termios.tcsetwinsize(its, (height, width))
+    environment = {name: value for name, value in os.environ.items() if name not in ("CI", "LINES", "COLUMNS")}
+    environment |= {"PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONUTF8": "1"}
+    printed = b""
+    with subprocess.Popen([sys.executable, "-P", "-m", "pytest", *words], env=environment, stdout=its, stderr=its):
+        os.close(its)
+        with open(ours, "rb", buffering=0) as terminal, suppress(OSError):  # Linux reports its end as an error.
+            while more := terminal.read(4096):
+                printed += more
+    lines = click.unstyle(printed.decode()).splitlines()
+    return [line[start : start + width] for line in lines for start in range(0, len(line) or 1, width)]
 
 
 def in_one_line(output):
@@ -59,7 +85,8 @@ def test_a_blank_file_gets_its_first_rule_and_leaves_no_trace(lesson):
     ran = pytest_on(lesson.name)
     assert (ran.returncode, list(Path().rglob("*.trace"))) == (1, [])
     assert rows_of(ran.stdout) < 30, ran.stdout
-    assert re.search(r"Next is (exercise|stage) 1: ", ran.stdout)
+    assert re.search(rf"Next is (exercise|stage) {in_order_of_steps(book)[0].number}: ", ran.stdout)
+    assert "To see more" not in ran.stdout
     if not lesson.uses:
         line = int(re.search(r"exercise\.py:(\d+)", ran.stdout)[1])
         rule = re.search(r"not written yet: (?:\w+\.)?(\w+) asks: \w", in_one_line(ran.stdout))[1]
@@ -72,21 +99,30 @@ def test_a_wrong_rule_comes_before_the_unwritten_ones_and_other_programs_get_eve
     ran = pytest_on(PAXOS.name, "--junitxml=report.xml", "-o", "addopts=-ra", CONSENSUS_LAB_LANG=language)
     screen = ran.stdout.replace(re.search(r".*generated xml.*\n", ran.stdout)[0], "")
     assert (ran.returncode, "30 failed, 1 passed" in screen, "FAILED" in screen) == (1, True, False)
-    assert rows_of(screen) < 30, screen
+    assert rows_of(from_the_total(screen)) < 30, screen
     assert sentence in in_one_line(screen)
     assert "if accept.ballot > self.promised" in screen
-    assert "ForeseeingAcceptor" not in screen
+    assert "ForeseeingAcceptor" not in from_the_total(screen)
     assert {trace.name.partition("-")[0] for trace in Path().rglob("*.trace")} <= {"VotingAcceptor", "3.6.trace"}
     assert len(ElementTree.parse("report.xml").findall(".//failure")) == 30
 
 
-def test_a_long_report_on_a_project_is_cut():
+def test_the_last_screen_of_a_small_window_has_the_total_and_the_line_that_a_project_blames():
     book = start(find_lesson("commit"), Path("20_commit"))
-    solution = book.lesson.read("solution.py")
-    book.write(solution.replace("ctx.force(", "(lambda record: None)("))
-    ran = pytest_on("20_commit", "-k", "Crashes")
-    assert (ran.returncode, "shows the rest" in ran.stdout) == (1, True)
-    assert rows_of(ran.stdout) < 30, ran.stdout
+    book.write(book.lesson.read("solution.py").replace("self.votes == self.others", "self.votes"))
+    number = book.text.splitlines().index("        if self.votes:") + 1
+    rows = in_a_window("20_commit", "-k", "NoFaults and one_is_not_willing", height=24, width=80)
+    screen = "\n".join(rows[-23:])  # The prompt takes the last row.
+    for part in ("in all", "Split decision", f"{number}  if self.votes:", "grade 20_commit 1 --all", " play "):
+        assert part in screen, screen
+    assert " -v" not in screen
+
+
+def test_a_pipe_on_windows_keeps_the_picture_and_the_lines_that_ran():
+    with_wrong_rule()
+    ran = pytest_on(PAXOS.name, "-k", "VotingAcceptor", PYTHONIOENCODING="ascii")
+    assert re.search(r"\d+  if accept.ballot > self.promised:\s+> condition false", ran.stdout), ran.stdout
+    assert ("p1 --> a1" in ran.stdout, "\\u" in ran.stdout) == (True, False)
 
 
 @pytest.mark.soak(in_ci=["-ra", "CI"], covering="the option that our own settings have, and the variable")
