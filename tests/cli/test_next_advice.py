@@ -60,10 +60,8 @@ def as_pytest_sees(book, report):
     for result in report.results:
         tested.offered[result.id] = result.exercise
         tested.tests.append({key: getattr(result, key) for key in ("id", "exercise", "title", "points", "extra")})
-        if result.status == "pass":
-            outcome = "passed"
-        else:
-            outcome = "skipped" if result.extra else "failed"
+        if_not_passed = "skipped" if result.extra else "failed"
+        outcome = "passed" if result.status == "pass" else if_not_passed
         tested.outcomes[result.id] = pytest.TestReport(result.id, ("", 0, ""), {}, outcome, None, "call")
     return tested
 
@@ -163,7 +161,7 @@ def test_the_table_marks_its_rows_as_grade_does_and_accounts_for_every_point():
     assert [label[0] for label in labels if "(further)" in label] == ["1"]
     assert [label[0] for label in labels if "(extra)" in label] == ["7"]
     assert "12 of 12 points, and 2 extra" in by_grade
-    assert table.total().split() == "12 of 12 in all, and 2 extra (10 of 10 in the main steps)".split()
+    assert table.total() == "  12 of 12   in all, and 2 extra (10 of 10 in the main steps)"
 
 
 def test_some_of_the_main_steps_get_no_total_of_the_main_steps():
