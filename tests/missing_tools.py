@@ -2,6 +2,7 @@
 
 import sys
 from importlib.util import find_spec
+from pathlib import Path
 from typing import NoReturn
 
 import pytest
@@ -14,18 +15,27 @@ The tests of consensus_lab itself need tools that this Python lacks:
 To install the tools and run these tests:  make test
 Without make, see "Your first change" in CONTRIBUTING.md.
 To test your answers instead, repeat your command with their folder at its end,
-such as 01_two_phase_commit."""
+such as {example}."""
+
+FIRST_LESSON = Path(__file__).resolve().parents[1] / "lessons" / "01_two_phase_commit"
+
+
+def advice(what: str) -> str:
+    """The example is a folder that exists, as seen from where pytest was started."""
+    here = Path.cwd()
+    example = FIRST_LESSON.relative_to(here) if here in FIRST_LESSON.parents else FIRST_LESSON
+    return ADVICE.format(what=what, example=example.as_posix())
 
 
 def stop_for_lack_of(what: str) -> NoReturn:
     """For use while pytest imports conftest.py, where it would print a traceback for any ordinary exception."""
-    print(ADVICE.format(what=what), file=sys.stderr)
+    print(advice(what), file=sys.stderr)
     sys.exit(int(pytest.ExitCode.USAGE_ERROR))
 
 
 def require_test_tools() -> None:
     if absent := [name for name in TOOLS if find_spec(name) is None]:
-        raise pytest.UsageError(ADVICE.format(what=", ".join(absent)))
+        raise pytest.UsageError(advice(", ".join(absent)))
 
 
 if sys.version_info < (3, 11):  # noqa: UP036 - An older Python could not even import conftest.py.
