@@ -14,7 +14,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TERMS = tomllib.loads((FOLDER / "zh" / "terms.toml").read_text("utf-8"))
 TEXTS = {
     "pages": ("site/zh/*.md", "site/zh/*.txt", "site/map.yml", "README*.md"),  # the search knows all spellings
-    "lessons": ("site/lessons/*.zh.md", "lessons/*/*.zh.md"),
+    "lessons": ("site/lessons/*.zh.md", "lessons/README.zh.md", "lessons/*/*.zh.md"),
     "lectures": ("consensus_lab/**/teaching/lectures/zh/*.lecture", "consensus_lab/**/teaching/card.zh.txt"),
     "catalogues": ("consensus_lab/language/zh/*.po", "consensus_lab/**/teaching/zh.po"),
 }
