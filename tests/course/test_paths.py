@@ -97,12 +97,10 @@ def test_getting_started_gives_the_time_of_the_whole_course(folder):
 @pytest.mark.parametrize("folder", ["pages", "zh"])
 def test_the_plan_of_twelve_weeks_reaches_every_chapter_lesson_and_project(folder):
     plan = (SOURCES / folder / "teaching.md").read_text("utf-8").split("\n### ")[4].partition("\n## ")[0]
-    rows = [line.split("|") for line in plan.splitlines() if re.match(r"\| \d", line)]
-    numbers = {int(number) for row in rows for number in re.findall(r"\d+", row[3])}
-    planned = {f"lesson-{lesson.short}" for lesson in lessons() if number_of(lesson) in numbers}
+    rows = [line for line in plan.splitlines() if re.match(r"\| \d", line)]
     assert len(rows) == 12
-    read = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))
-    assert planned | read == {*course(), "testing"}
+    planned = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))
+    assert planned == {*course(), "testing"}
 
 
 def test_every_chapter_and_lesson_is_a_stop_or_a_side_trip():

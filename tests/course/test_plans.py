@@ -12,9 +12,10 @@ import pytest
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import Lecture, load_lecture
-from consensus_lab.grading.lessons import lessons
+from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.chapters import chapters
-from consensus_lab.site.handouts import number_of
+from consensus_lab.site.handouts import lessons_by_page
 from consensus_lab.site.lectures import page_of
 from consensus_lab.site.page_frame import opening
 from consensus_lab.site.sources import SOURCES
@@ -60,11 +61,14 @@ class Week:
 def read_week(row: str) -> Week:
     cells = [cell.strip() for cell in row.strip("|").split("|")]
     assert all(cells), row
-    _, reading, exercises, lectures, problems, hours = cells
-    lesson_pages = {number_of(lesson): f"lesson-{lesson.short}" for lesson in lessons()}
-    assigned = [lesson_pages[int(number)] for number in re.findall(r"\d+", exercises)]
+    _, reading, *exercises, lectures, problems, hours = cells
+    read = LINKED_PAGE.findall(reading)
+    if exercises:
+        assigned = LINKED_PAGE.findall(exercises[0])
+    else:  # The two-week unit has no column for lessons. Each of its chapters brings its own.
+        assigned = [f"lesson-{find_lesson(stop.lesson).short}" for stop in stops() if stop.lesson and stop.page in read]
     return Week(
-        pages=LINKED_PAGE.findall(reading) + assigned,
+        pages=read + assigned,
         lectures=LINKED_PAGE.findall(lectures),
         problems=re.findall(r"`(.+?)`", problems),
         hours=float(hours),
@@ -149,6 +153,17 @@ def test_a_lesson_is_assigned_with_the_last_chapter_that_has_its_exercises(folde
         for week, read in weeks_with_all_read(folder) if needed else ():
             is_completed = needed <= read and not needed.isdisjoint(week.pages)
             assert (f"lesson-{lesson.short}" in week.pages) == is_completed, (lesson.name, week)
+
+
+@pytest.mark.parametrize(("folder", "language"), [("pages", "en"), ("zh", "zh")])
+def test_a_plan_calls_each_lesson_by_its_title(folder, language):
+    text = (SOURCES / folder / "teaching.md").read_text("utf-8")
+    rows = "\n".join(re.findall(r"(?m)^\| \d+ \|.*", text))
+    with speaking(language):
+        titles = {(lesson.title, page) for page, lesson in lessons_by_page().items()}
+    assert set(re.findall(r"\[([^]]+)\]\((lesson-[\w-]+)\.md\)", rows)) == titles
+    without_weeks_and_hours = " ".join(cell for row in rows.splitlines() for cell in row.split("|")[2:-2])
+    assert re.findall(r"\b\d+\b", LINKED_PAGE.sub("]", without_weeks_and_hours)) == []
 
 
 def test_both_languages_have_the_same_plans():

@@ -15,12 +15,15 @@ PACKAGE, PAGES = REPO / "consensus_lab", REPO / "site" / "pages"
 README, ARCHITECTURE = REPO / "README.md", REPO / "ARCHITECTURE.md"
 GUIDES = [ARCHITECTURE, *sorted(PACKAGE.glob("*/README.md")), PACKAGE / "protocols" / "AUTHORS_GUIDE.md"]
 CONTRIBUTING = REPO / "CONTRIBUTING.md"
-DOCUMENTS = [README, CONTRIBUTING, *GUIDES, *sorted(PAGES.glob("*.md")), *sorted((REPO / "site" / "zh").glob("*.md"))]
+OUTSIDE_THE_SITE = [README, CONTRIBUTING, *GUIDES, *sorted((REPO / "lessons").glob("README*.md"))]
+DOCUMENTS = [*OUTSIDE_THE_SITE, *sorted(PAGES.glob("*.md")), *sorted((REPO / "site" / "zh").glob("*.md"))]
 PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
 PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
 """A folder or a file with at least one slash. A story's name, such as zab/normal, is neither."""
 OF_THE_READER = ("class/", "feedback/", "raft/", "my_raft/", "primary_backup/")
 """Folders that the reader makes."""
+NUMBERED_LESSON = re.compile(r"\b(?:[Ll]esson|[Pp]roject)s?\s+\d+\b|第 ?\d[\d、和到至 ]*课|项目 ?\d+")
+"""A lesson that is called by its number alone. A folder's name, such as 03_paxos, doesn't match."""
 
 each_document = pytest.mark.parametrize("document", DOCUMENTS, ids=lambda path: path.relative_to(REPO).as_posix())
 
@@ -61,9 +64,7 @@ def leads_somewhere(link: str, document: Path) -> bool:
     return target.is_file() and (not anchor or anchor in [name for _, name in headings(read(target))])
 
 
-@pytest.mark.parametrize(
-    "document", [README, CONTRIBUTING, *GUIDES], ids=lambda path: path.relative_to(REPO).as_posix()
-)
+@pytest.mark.parametrize("document", OUTSIDE_THE_SITE, ids=lambda path: path.relative_to(REPO).as_posix())
 def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
     """The build of the site checks the links of its pages."""
     links = [link for link in LINK.findall(read(document)) if not link.startswith("https://")]
@@ -78,6 +79,15 @@ def test_the_architecture_links_to_the_guide_of_each_package():
 def test_it_does_not_install_the_package_by_its_name_alone(document):
     """That would ask PyPI, where the name is not ours."""
     assert re.findall(r"""install ["']?consensus-lab(?:\[[\w,]+\])?+(?! @ ).*""", read(document)) == []
+
+
+def test_what_students_and_teachers_read_calls_no_lesson_by_its_number():
+    """The terminal's start page numbers the lessons differently from their folders."""
+    guides = [README, PACKAGE / "protocols" / "README.md", PACKAGE / "zookeeper" / "README.md"]
+    patterns = ("site/*.md", "site/pages/*.md", "site/zh/*.md", "site/lessons/*.md", "lessons/*.md")
+    documents = guides + [file for pattern in patterns for file in REPO.glob(pattern)]
+    found = {file.relative_to(REPO).as_posix(): NUMBERED_LESSON.findall(read(file)) for file in documents}
+    assert {name: numbers for name, numbers in found.items() if numbers} == {}
 
 
 def test_the_layers_of_the_architecture_are_those_that_are_enforced():
