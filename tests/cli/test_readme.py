@@ -9,6 +9,7 @@ import click
 import pytest
 
 from consensus_lab.cli import commands_by_heading, main
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from tests.conftest import REPO
 from tests.site.test_build import understand
@@ -17,6 +18,10 @@ README = (REPO / "README.md").read_text("utf-8")
 CATALOGUE = (REPO / "site" / "pages" / "commands.md").read_text("utf-8")
 IN_README = [line.split() for line in re.findall(r"(?:^|`)consensus-lab ([^`\n]+)", README, re.MULTILINE)]
 """The words of each command, whether it stands on a line of its own or in a sentence."""
+WITH_PYTEST = [
+    *("README.md", "lessons/README.md", "lessons/README.zh.md"),
+    *(f"site/{folder}/{page}.md" for folder in ("pages", "zh") for page in ("commands", "in-the-terminal", "install")),
+]
 
 
 def in_tables(text: str) -> list[list[str]]:
@@ -42,6 +47,14 @@ def test_every_command_in_a_handout_is_one_that_the_command_line_has(folder, mon
     for line in in_text:
         with suppress(click.MissingParameter):  # a sentence may name a command without its arguments
             understand(main, line.split())
+
+
+@pytest.mark.parametrize("document", WITH_PYTEST)
+def test_pytest_is_given_only_lessons_that_a_fresh_clone_has(document):
+    """A copy such as 03_paxos/ exists only after the student has begun that lesson."""
+    folders = re.findall(r"pytest ([\w/]*\d\d_\w+)", (REPO / document).read_text("utf-8"))
+    assert folders
+    assert set(folders) <= {f"lessons/{lesson.name}" for lesson in lessons()}
 
 
 @pytest.mark.parametrize("heading", commands_by_heading())

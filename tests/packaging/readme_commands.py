@@ -12,8 +12,10 @@ from tests.tui.steps.terminal_learner import Learner
 
 CODE = re.compile(r"```\w*\n(.*?)```|`(.*?)`", re.DOTALL)
 """A block of code, or code in a sentence."""
-COMMAND = re.compile(r"^(?:consensus-lab|pytest|python|make|uv|\.) [^#\n]+", re.MULTILINE)
+COMMAND = re.compile(r"^(?:consensus-lab|pytest|python|make|mkdocs|uv|\.) [^#\n]+", re.MULTILINE)
 """A command without its comment."""
+ELSEWHERE = re.compile(r"Your answers are not in .+ To\sgrade\sthem,\srun:\n +([^\n]+)\nexit=1\n", re.DOTALL)
+"""The end of pytest's output, which may be wrapped, and the exit code that `run` prints below it."""
 
 
 class Readme:
@@ -46,9 +48,18 @@ def graded(student: Learner, command: str, exit_code: int) -> tuple[float, float
     return points(run(student, f"{command} >~/output; code=$?; grep 'in all' ~/output; (exit $code)", exit_code))
 
 
+def command_for_the_copy(student: Learner, command: str) -> str:
+    """Run pytest on a blank lesson. Its last lines say where the steps have saved the answers, and what to run."""
+    screen = run(student, command, exit_code=1)
+    advice = ELSEWHERE.search(screen)
+    assert advice, screen
+    return advice[1]
+
+
 def grade_and_hand_in(student: Learner, readme: Readme, folder: Path) -> None:
     """The student has passed one step of Paxos."""
-    earned, worth = graded(student, readme.command("pytest (?!lessons)"), exit_code=1)
+    command = readme.command("pytest")
+    earned, worth = graded(student, command_for_the_copy(student, command), exit_code=1)
     assert 0 < earned < worth
 
     run(student, readme.command("consensus-lab learn pack").replace("Your Name", "Ada Lovelace"))
@@ -57,11 +68,11 @@ def grade_and_hand_in(student: Learner, readme: Readme, folder: Path) -> None:
         (answers,) = (name for name in archive.namelist() if name.endswith("03_paxos/exercise.py"))
         assert archive.read(answers) == (folder / "03_paxos/exercise.py").read_bytes()
 
-    in_place = folder / re.search(r"`(lessons/\w+/exercise.py)`", readme.text)[1]
+    in_place = folder / command.split()[-1] / "exercise.py"
     blank = in_place.read_bytes()
     shutil.copy(in_place.with_name("solution.py"), in_place)
     try:
-        assert graded(student, readme.command("pytest lessons"), exit_code=0) == (worth, worth)
+        assert graded(student, command, exit_code=0) == (worth, worth)
     finally:
         in_place.write_bytes(blank)
 
@@ -97,12 +108,13 @@ def open_the_screens(student: Learner, readme: Readme) -> None:
 def grade_after_uv(student: Learner, readme: Readme, folder: Path) -> None:
     """The shell's `pytest` belongs to another Python. It names the command that the README asks for, which works."""
     prefix = re.search(r"With uv, put `(.+?)` before `pytest`", readme.text)[1]
-    command = readme.command("pytest (?!lessons)")
+    command = readme.command("pytest")
     refusal = run(student, command, exit_code=4)
     assert f"  {prefix} {command}\n" in refusal
 
     shutil.copy(folder / "lessons/03_paxos/solution.py", folder / "03_paxos/exercise.py")
-    assert graded(student, f"{prefix} {command}", exit_code=0) == (33, 33)
+    for_the_copy = command_for_the_copy(student, f"{prefix} {command}")
+    assert graded(student, for_the_copy, exit_code=0) == (33, 33)
 
     handout = (folder / "03_paxos/README.md").read_text("utf-8")
     in_handout = re.search(r"^pytest [^#]+", handout, re.MULTILINE)[0]

@@ -95,8 +95,9 @@ def test_the_commands_of_the_readme_work_after_a_passed_step(student: Learner, m
     (commands / "consensus-lab").symlink_to(moved / ".venv/bin/consensus-lab")
     run(student, f"deactivate && PATH={shlex.quote(str(commands))}:$PATH")
     grade_after_uv(student, readme, moved)
-    # These would install something. A new command in the README must be added to this test.
-    assert readme.not_run() == {"make serve", "make test", "uv tool install .", "uv tool update-shell"}
+    # A new command in the README must be added to this test. tests/site/test_plain_mkdocs.py runs `mkdocs serve`.
+    installing = {"make serve", "make test", "uv tool install .", "uv tool update-shell"}
+    assert readme.not_run() == {*installing, "mkdocs serve"}
 
 
 def test_pytest_finds_the_tests_of_every_lesson(moved: Path):
@@ -115,4 +116,5 @@ def test_bare_pytest_stops_at_once_and_says_what_to_run(moved: Path):
     done = shell(moved, ".venv/bin/pytest")
     assert (done.returncode, done.stdout) == (pytest.ExitCode.USAGE_ERROR, "")
     assert "make test" in done.stderr
+    assert "such as lessons/01_two_phase_commit." in done.stderr
     assert "Traceback" not in done.stderr
