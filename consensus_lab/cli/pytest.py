@@ -7,7 +7,7 @@ from consensus_lab.cli.passing_on import PassingOn
 from consensus_lab.installation import python_command
 
 
-@command_with_examples("pytest 03_paxos", "pytest test_exercise.py -k Promising", cls=PassingOn)
+@command_with_examples("pytest lessons/03_paxos", "pytest test_exercise.py -k Promising", cls=PassingOn)
 def command(arguments: list[str]) -> None:
     """Run the pytest that was installed with consensus-lab.
 
