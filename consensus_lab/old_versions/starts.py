@@ -67,6 +67,21 @@ def concerned_from_above(self, path: str) -> Collection[Any]:
     return watchers
 """,
     ),
+    ("09_sessions", "SessionList"): (
+        """\
+def first_id(self, server_id: int, now: int) -> int:
+    server_bits = server_id << 56
+    time_bits = (now % 2**40) << 16
+    return int64(server_bits | time_bits)
+
+def touch(self, id: int, timeout: int, now: int) -> bool:
+    if id not in self.sessions:
+        return False
+    session = self.sessions[id]
+    self.expiry.update(session, timeout, now)
+    return True
+""",
+    ),
     ("11_services", "WholeConfiguration"): (
         """\
 async def publish(self, parts: Mapping[str, bytes]) -> None:
@@ -87,6 +102,19 @@ async def wait_until_gone(self, name: str) -> None:
 
 async def before(self) -> str | None:
     names = await again(self.zk.get_children, self.path)
+    holder = min(names, key=number)
+    if holder == self.mine:
+        return None
+    return holder
+""",
+        """\
+async def wait_until_gone(self, name: str) -> None:
+    gone = Watcher()
+    if await again(self.zk.exists, f"{self.path}/{name}", watch=gone):
+        await gone
+
+async def before(self) -> str | None:
+    names = await self.line()
     holder = min(names, key=number)
     if holder == self.mine:
         return None
