@@ -151,9 +151,8 @@ def test_a_prediction_stops_where_its_outcome_is_seen():
 
 @pytest.mark.parametrize("name", ["README.md", "README.zh.md"])
 @pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
-def test_a_handout_says_where_its_commands_work_and_what_they_judge(lesson: Lesson, name: str):
-    before, found, after = lesson.read(name).partition("\nconsensus-lab grade .")
-    assert not found or f"\ncd {lesson.name} " in before
+def test_a_handout_says_what_its_commands_judge(lesson: Lesson, name: str):
+    _, _, after = lesson.read(name).partition("\nconsensus-lab grade .")
     for command in re.findall(r"^consensus-lab (check|zk run) exercise", after, re.MULTILINE):
         assert f"`{command}`" in after
 

@@ -117,7 +117,7 @@ def grade_after_uv(student: Learner, readme: Readme, folder: Path) -> None:
     assert graded(student, for_the_copy, exit_code=0) == (33, 33)
 
     handout = (folder / "03_paxos/README.md").read_text("utf-8")
-    in_handout = re.search(r"^pytest [^#]+", handout, re.MULTILINE)[0]
+    in_handout = re.search(r"^pytest \. -k [^#]+", handout, re.MULTILINE)[0]
     earned, worth = graded(student, f"cd 03_paxos && {prefix} {in_handout}", exit_code=0)
     assert 0 < earned == worth < 33
     assert "2 passed" in run(student, f"cd ../mine && {prefix} pytest")
