@@ -72,8 +72,8 @@ class UncertainParticipant(Participant):
 
 
 class RepairedCoordinator(Coordinator):
-    """Exercise 4: an acknowledgment of PreCommit is missing. The rule that many courses
-    teach is wrong here. Repair it.
+    """Exercise 4: an acknowledgment of PreCommit is missing. Many courses teach a wrong
+    rule here. What must the coordinator decide?
     """
 
     def proceed(self, overdue: PreAcksOverdue, ctx: Context) -> None:

@@ -83,7 +83,7 @@ class CarefulReplica(Server):
 
 
 class SnapshottingReplica(Server):
-    """Exercise 6: this snapshot restores the store. What is missing?"""
+    """Exercise 6: the log is about to be deleted. What must a snapshot contain?"""
 
     def make_snapshot(self) -> Snapshot:
         raise NotImplementedError(

@@ -187,8 +187,8 @@ class TestUncertainParticipant:
 
 
 class TestRepairedCoordinator:
-    """An acknowledgment of PreCommit is missing. The rule that many courses teach is
-    wrong here. Repair it.
+    """An acknowledgment of PreCommit is missing. Many courses teach a wrong rule here.
+    What must the coordinator decide?
     """
 
     @points(2, rubric="safety")

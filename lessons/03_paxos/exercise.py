@@ -79,7 +79,7 @@ class CountingLearner(Learner):
 
 
 class RestartedProposer(Proposer):
-    """Exercise 6: this proposer works until its first crash. What is missing?"""
+    """Exercise 6: how does a proposer avoid reusing a ballot after a crash?"""
 
     def next_ballot(self, ctx: Context) -> Ballot:
         raise NotImplementedError(

@@ -322,7 +322,7 @@ class TestCountingLearner:
 
 
 class TestRestartedProposer:
-    """This proposer works until its first crash. What is missing?"""
+    """How does a proposer avoid reusing a ballot after a crash?"""
 
     @points(1, rubric="progress")
     def test_each_ballot_is_higher_than_the_last(self, exercise):

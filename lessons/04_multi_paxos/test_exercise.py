@@ -291,7 +291,7 @@ class TestCarefulReplica:
 
 
 class TestSnapshottingReplica:
-    """This snapshot restores the store. What is missing?"""
+    """The log is about to be deleted. What must a snapshot contain?"""
 
     @points(1, rubric="durability")
     def test_a_replica_restores_its_state_from_the_snapshot_alone(self, exercise):
