@@ -8,6 +8,7 @@ from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.schedules import Played
+from consensus_lab.grading.tasks import task_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols import paxos, zab
@@ -177,3 +178,91 @@ def test_a_students_handout_names_its_chapter_without_a_dead_link(tmp_path):
     handout = (tmp_path / "README.md").read_text("utf-8")
     assert "*The tree, versions and ACLs*" in handout
     assert "../../course" not in handout
+
+
+# -- a lesson can be done from its handout and exercise.py -------------------------------------------------------------
+
+EVERY_HANDOUT = pytest.mark.parametrize(
+    ("lesson", "file"),
+    [pytest.param(lesson, file, id=f"{lesson.name}-{file}") for lesson in lessons() for file in HANDOUTS],
+)
+CODE_OF_A_STEP = re.compile(
+    r"starting code|(rule|code) that you (start|begin) with|already has (a correct|this rule)"
+    r"|already written for you|\b(the step's|the step has|a later step)|press `f`|What is missing\?|Repair it\."
+    r"|初始代码|初稿|替你写好|步骤里已经|按 `f`",
+    re.IGNORECASE,
+)
+
+
+def how_to_work(handout: str) -> str:
+    (section,) = re.findall(r"^## (?:How to work|[^\n]*\{#how-to-work\})\n(.*?)(?=^## |\Z)", handout, re.M | re.S)
+    return section
+
+
+def commands_in(section: str) -> list[str]:
+    """The lines of a section's first block of commands, without their comments."""
+    block = section.split("```")[1].removeprefix("sh\n")
+    return [line.partition("#")[0].strip() for line in block.splitlines()]
+
+
+@EVERY_HANDOUT
+def test_how_to_work_begins_with_pytest_and_needs_no_copy(lesson: Lesson, file: str):
+    handout = lesson.read(file)
+    section = how_to_work(handout)
+    commands = commands_in(section)
+    assert section.startswith("\n```sh\n")
+    assert commands[0] == "pytest ."
+    assert {"consensus-lab learn hint .", "consensus-lab grade .", "consensus-lab learn pack . Ada"} <= set(commands)
+    assert "`consensus-lab pytest .`" in section
+    assert re.findall(r"^cd .*", handout, re.MULTILINE) == []
+    # A lesson's name may lead to another copy, or make one. Only "." is always the folder that the student is in.
+    assert [command for command in commands if lesson.short in command.split()] == []
+    assert commands == commands_in(how_to_work(lesson.read("README.md")))
+
+
+@pytest.mark.parametrize("lesson", lessons(), ids=lambda lesson: lesson.name)
+def test_the_example_of_selecting_tests_names_an_exercise(lesson: Lesson):
+    (selected,) = re.findall(r"^pytest \. -k (\w+)", lesson.read("README.md"), re.MULTILINE)
+    assert [each.name for each in lesson.exercises if selected.lower() in each.name.lower()] == [selected]
+
+
+@EVERY_HANDOUT
+def test_no_task_or_hint_speaks_of_code_that_only_a_step_has(lesson: Lesson, file: str):
+    texts = [lesson.read(file.replace("README", "hints"))]
+    for exercise in lesson.exercises:
+        texts += [exercise.question, task_of(exercise, lesson.read(file))]
+    one_line = " ".join(" ".join(texts).split())
+    assert [found[0] for found in CODE_OF_A_STEP.finditer(one_line)] == []
+
+
+@EVERY_HANDOUT
+def test_the_hints_name_a_command_that_works_as_it_stands(lesson: Lesson, file: str):
+    assert "`consensus-lab learn hint`" not in lesson.read(file.replace("README", "hints"))
+
+
+@pytest.mark.parametrize("file", HANDOUTS)
+@pytest.mark.parametrize(
+    ("name", "exercise", "exception"),
+    [
+        ("election", "JudgingPeer", "self.weightless"),
+        ("election", "CheckingPeer", "ctx.me"),
+        ("zab", "TruncatingFollower", "self.needs_snapshot"),
+        ("locks", "SturdyLock", "__lock__"),
+    ],
+)
+def test_a_special_case_that_a_step_provides_is_part_of_the_requirement(
+    name: str, exercise: str, exception: str, file: str
+):
+    lesson = find_lesson(name)
+    paragraphs = task_of(lesson.exercise_named(exercise), lesson.read(file)).split("\n\n")
+    (requirement,) = [each for each in paragraphs if each.startswith(("**Requirement.**", "**保证**"))]
+    assert exception in requirement
+
+
+@pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
+def test_a_handout_names_every_field_and_method_that_its_solutions_use(lesson: Lesson):
+    """A student who works in exercise.py has no starting code from which to learn a name."""
+    known = lesson.read("README.md") + lesson.read("exercise.py")
+    solutions = lesson.read("solution.py")
+    used = set(re.findall(r"\bself\.(\w+)", solutions)) - set(re.findall(r"\bdef (\w+)", solutions))
+    assert sorted(name for name in used if not re.search(rf"\.{name}\b", known)) == []
