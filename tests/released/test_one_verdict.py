@@ -59,9 +59,10 @@ def test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail(t
     assert (code, "0 of 4 in all" in output, "has no exercise CarefulReader" in output) == (0, True, True)
 
 
-def test_a_copy_from_windows_is_the_same_copy_and_gets_the_graders_hash_seed(solved: Workbook):
+def test_a_reworded_copy_from_windows_is_the_same_copy_and_gets_the_graders_hash_seed(solved: Workbook):
     copy = solved.exercise.with_name("test_exercise.py")
-    copy.write_text(copy.read_text("utf-8"), "utf-8-sig", newline="\r\n")
+    reworded = copy.read_text("utf-8").replace('    """', '    """An earlier title. ', 1)
+    copy.write_text(reworded, "utf-8-sig", newline="\r\n")
     solved.write(f"{solved.text}\nimport sys\nassert not sys.flags.hash_randomization\n")
     code, output = plain(copy.parent, "-k", "SendingCaller")
     assert (code, "2 of 2 in all" in output, DIFFERS in output) == (0, True, False)

@@ -25,6 +25,7 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.findings import NotJudged, is_requirement
 from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade, why_not_started
 from consensus_lab.grading.lessons import lesson_of
+from consensus_lab.grading.originals import is_only_reworded
 from consensus_lab.grading.pytest_plugin.items import exercise_of, line_number, why_left_out
 from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
 from consensus_lab.grading.pytest_plugin.submission import exercise_beside
@@ -120,8 +121,9 @@ class PlainRun:
         except BadInput as error:
             self._note_inconclusive(why_not_started(book.lesson, str(error)))
             return ModuleType(LESSON_TESTS)
-        is_unchanged = read_text(copy.path, "replace").splitlines() == book.lesson.read(LESSON_TESTS).splitlines()
-        if is_unchanged:
+        text = read_text(copy.path, "replace")
+        original = book.lesson.read(LESSON_TESTS)
+        if text.splitlines() == original.splitlines() or is_only_reworded(text, original):
             return lesson_tests
         self.notes.append(tr(DIFFERS))
         module_or_error = _import_tests(copy)
