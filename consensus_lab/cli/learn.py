@@ -241,7 +241,7 @@ def work_on(book: Workbook, *, returns: bool = False) -> None:
 
 def ask_to_start(book: Workbook) -> Workbook:
     """Copy the lesson into a new folder if the student agrees, and return its workbook. Raises click.Abort if not."""
-    folder = Path(book.lesson.name)
+    folder = Folders.of_user().usual_folder(book.lesson)
     question = tr("Begin '{title}' in the folder {folder}?", title=book.lesson.title, folder=folder)
     click.confirm(question, default=True, abort=True)
     started_book = start(book.lesson, folder)

@@ -146,13 +146,13 @@ class Folders:
         book = self._search(lesson).best(to_write=True, with_templates=False) if template else found
         if book is None:
             try:
-                book = start(lesson, self._usual_folder(lesson))
+                book = start(lesson, self.usual_folder(lesson))
             except BadInput:
                 book = start(lesson, _spare_folder(lesson))
             self._news[lesson.name] = notice_of_changes(lesson)
         if isinstance(lesson, LessonInPlace):
             lesson.keep_original()
-        elif lesson.own and book.exercise.parent.resolve() == self._usual_folder(lesson).resolve():
+        elif lesson.own and book.exercise.parent.resolve() == self.usual_folder(lesson).resolve():
             with suppress(BadInput):
                 refresh_authors_copy(book)
         if template is not None and not is_blank(template):
@@ -278,9 +278,10 @@ class Folders:
             local = local_copy(lesson)
             if local is not None:
                 yield local.exercise
-        yield self._usual_folder(lesson) / FILE
+        yield self.usual_folder(lesson) / FILE
 
-    def _usual_folder(self, lesson: Lesson) -> Path:
+    def usual_folder(self, lesson: Lesson) -> Path:
+        """Where a new copy of a lesson belongs. That is never inside lessons/, or inside another lesson."""
         if lesson.own:
             return lesson.folder.with_name(f"my_{lesson.name}")
         try:

@@ -5,6 +5,7 @@ from pathlib import Path
 import click
 import pytest
 
+from consensus_lab.cli import learn
 from consensus_lab.cli.grade_report import advice, end_of_lesson, report_lines
 from consensus_lab.cli.next_failure import failure_to_show, lines_after_a_pass
 from consensus_lab.cli.points_table import PointsTable
@@ -168,3 +169,12 @@ def test_some_of_the_main_steps_get_no_total_of_the_main_steps():
     book = copy_of("paxos")
     table = PointsTable({"folder": as_pytest_sees(book, graded(book, only=(1, 2)))}, {})
     assert table.total().endswith("in all")
+
+
+def test_learn_never_starts_a_copy_inside_the_folder_lessons(monkeypatch, tmp_path):
+    copy_lessons(Path("lessons"))
+    monkeypatch.setattr(Path, "home", lambda: tmp_path / "home")
+    monkeypatch.setattr(click, "confirm", lambda *words, **options: True)
+    monkeypatch.chdir("lessons/00_ping")
+    started = learn.ask_to_start(Workbook(find_lesson("ping"), Path("exercise.py")))
+    assert started.exercise == tmp_path / "home/consensus-lab/00_ping/exercise.py"
