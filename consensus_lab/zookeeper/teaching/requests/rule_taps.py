@@ -75,7 +75,11 @@ PACKETS: dict[type, str] = {
     **dict.fromkeys((m.INFORM, Informs, m.INFORMANDACTIVATE), "INFORM"),
     **dict.fromkeys((m.Logged, m.LoggedRun), "record"),
 }
-"""The classes of ZAB that name transactions, with the packet that carries each transaction on the wire."""
+"""The classes of ZAB that name transactions, with the packet that carries each transaction on the wire.
+
+`Missed` also has a COMMIT for each. A learner gets it when it is brought up to date, and also when it is so slow that
+it reads a PROPOSAL and its COMMIT at once.
+"""
 MOST_AT_ONCE = 100_000  # zxids of one message; a wrong rule may name any range
 
 
@@ -173,6 +177,7 @@ class RuleTaps:
         self._message: object = None
         self._running: list[CodeType] = []  # its methods that run now, from the innermost to the rule
         self._recorded_effects = 0  # how many of its effects are recorded already
+        self._has_unrecorded_commits = False  # whether its message is a `Missed` whose COMMITs have no event yet
 
     def recorded_node(self, node: Node) -> Node:
         process = node.process
@@ -209,11 +214,24 @@ class RuleTaps:
         self._message = message
         self._running = [code_of(rule)] if rule else []
         self._recorded_effects = 0
+        self._has_unrecorded_commits = isinstance(message, Missed)
 
     def note_heard(self, at: int) -> None:
         """Record that the rule for an ACK or a COMMIT has run. The effects of other rules show that by themselves."""
-        if self._is_zab and PACKETS.get(type(self._message)) in ("ACK", "COMMIT"):
-            self.write("hear", at=at, others=server_numbers([self._sender]), **self._subject(self._message))
+        if self._has_unrecorded_commits:
+            self._write_heard("COMMIT", self._message, at)
+        elif self._is_zab and PACKETS.get(type(self._message)) in ("ACK", "COMMIT"):
+            self._write_heard(PACKETS[type(self._message)], self._message, at)
+
+    def note_unpacked(self, packet: object, rule: Function, ctx: Context) -> None:
+        """Record a COMMIT in a `Missed` just before its rule runs, so that it follows the logging of its proposal."""
+        if isinstance(self._message, Missed) and isinstance(packet, m.COMMIT):
+            self._has_unrecorded_commits = False
+            with self.running(rule, ctx):
+                self._write_heard("COMMIT", packet, events.now())
+
+    def _write_heard(self, name: str, message: object, at: int) -> None:
+        self.write("hear", at=at, others=server_numbers([self._sender]), name=name, zxids=zxids_in(message))
 
     @contextmanager
     def running(self, method: Function, ctx: Context) -> Iterator[None]:
@@ -274,6 +292,8 @@ class RuleTaps:
 
     def _drafts_of(self, message: object, receivers: list[Address]) -> list[Draft]:
         subject = self._subject(message)
+        if isinstance(message, Missed):
+            return [Draft("send", subject), Draft("send", subject | {"name": "COMMIT"})]
         if subject:
             return [Draft("send", subject)]
         if self._is_zab:
@@ -395,6 +415,16 @@ class OuterPoints(QuorumPeer):
         super().__init_subclass__()
         cls.RULES = original.RULES
         cls.in_batches = original.in_batches
+
+    def one_by_one(self, packets: Iterable[Any], ctx: Context) -> None:
+        def reported() -> Iterator[Any]:
+            for packet in packets:
+                rule = self.rule_for(packet)
+                if rule and self.is_connected_with(ctx.sender, ctx):  # otherwise the packet is ignored
+                    self._taps.note_unpacked(packet, getattr(self, rule.method), ctx)
+                yield packet
+
+        super().one_by_one(reported(), ctx)
 
     def forward(self, requests: Requests, ctx: Context) -> None:
         with self._taps.running(super().forward, ctx):

@@ -6,6 +6,7 @@ python -m tests.zookeeper.teaching.requests.recorded
 import asyncio
 import json
 import time
+from collections import Counter
 from contextlib import contextmanager
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -19,11 +20,11 @@ from consensus_lab.zookeeper.teaching.requests.journeys import EXAMPLE, FILE, Re
 PATIENCE = 60  # seconds
 
 
-def until(look):
-    """The first true result. Other processes offer no event to wait for."""
+def until(look, is_wanted=bool, describe=repr):
+    """The first result of `look` that is wanted. Other processes offer no event to wait for."""
     deadline = time.monotonic() + PATIENCE
-    while not (found := look()):
-        assert time.monotonic() < deadline, "it did not happen"
+    while not is_wanted(found := look()):
+        assert time.monotonic() < deadline, f"it did not happen, and this was seen last:\n{describe(found)}"
         time.sleep(0.05)
     return found
 
@@ -32,10 +33,13 @@ def roles(ensemble):
     """The servers that run, once all of them serve: the followers first, and the leader last."""
 
     def look():
-        found = {sid: asyncio.run(server.look()) for sid, server in ensemble.servers.items() if server.runs}
-        return {*found.values()} <= {"leader", "follower", "standalone"} and sorted(found, key=found.get)
+        return {sid: asyncio.run(server.look()) for sid, server in ensemble.servers.items() if server.runs}
 
-    return until(look)
+    def do_all_serve(found):
+        return found and {*found.values()} <= {"leader", "follower", "standalone"}
+
+    found = until(look, do_all_serve)
+    return sorted(found, key=found.get)
 
 
 @contextmanager
@@ -66,24 +70,51 @@ def followed(folder, title, whole=lambda life: life.first("reply")):
 
     def look():
         found = [each for each in RecordedRequests(folder).open().all if telling.title(each.life) == title]
-        return found and whole(found[-1].life) and found[-1]
+        return found[-1] if found else None
 
-    return until(look)
+    def describe(request):
+        return account_of(request.life) if request else f"no request with the title {title!r}"
+
+    return until(look, lambda request: request and whole(request.life), describe)
+
+
+def account_of(life):
+    return "\n".join([telling.title(life), *(telling.sentence(life, step) for step in life.steps)])
 
 
 def kinds(life, kind):
     return [step for step in life.steps if step.kind == kind]
 
 
+def has_all_acks(life):
+    """Whether the leader has received the ACKs of three servers. An ACK before the commit is a step of the kind ask."""
+    late_acks = [step for step in kinds(life, "hear") if step.name == "ACK"]
+    return len(kinds(life, "ask")) + len(late_acks) == 3
+
+
 def has_ended(life):
-    """Whether three servers have nothing more to do for a write that fires a watch."""
-    heard = len(kinds(life, "ask")) + len(kinds(life, "hear"))
-    return heard == 5 and len(kinds(life, "change")) == 3 and life.first("fire") and life.first("reply")
+    """Whether three servers have nothing more to do for a write that fires a watch.
+
+    The files are read one after the other, so a step in one file doesn't prove that its cause in another was read.
+    """
+    counts = Counter((step.kind, step.name) for step in life.steps)
+    has_messages = counts["send", "ACK"] == counts["hear", "COMMIT"] == 2 and has_all_acks(life)
+    return has_messages and len(kinds(life, "change")) == 3 and life.first("fire") and life.first("reply")
+
+
+def watch_pizza(ensemble, watcher):
+    """Also wait for the ACKs of earlier writes. The leader would handle one of those and the next ACK as a batch."""
+    watcher.sync("/")
+    watcher.exists("/pizza", watch=lambda event: None)
+
+    def last_write():
+        return max((each.life for each in RecordedRequests(ensemble.folder).open().all), key=lambda life: life.zxid)
+
+    until(last_write, has_all_acks, account_of)
 
 
 def create_pizza(ensemble, writer, watcher):
-    watcher.sync("/")
-    watcher.exists("/pizza", watch=lambda event: None)
+    watch_pizza(ensemble, watcher)
     writer.create("/pizza", b"hot")
     return followed(ensemble.folder, "create /pizza", has_ended)
 

@@ -21,7 +21,17 @@ from consensus_lab.zookeeper.wire.framing import framed, framed_request
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from tests.zookeeper.serve.wire import NEW_SESSION, Closed, Wire
-from tests.zookeeper.teaching.requests.recorded import client, create_pizza, followed, kinds, recording, roles, until
+from tests.zookeeper.teaching.requests.recorded import (
+    client,
+    create_pizza,
+    followed,
+    has_ended,
+    kinds,
+    recording,
+    roles,
+    until,
+    watch_pizza,
+)
 
 pytestmark = pytest.mark.long
 
@@ -38,6 +48,9 @@ class Hasty(Peer):
         self.keep(txn, ctx)
         self.history.append(txn)
 """
+
+STEADY = ("arrive", "session", "forward", "send", "log", "fsync", "ask", "hear", "fire", "reply")
+"""The kinds of steps that the same functions take in each run."""
 
 
 def path_of(life, server=None):
@@ -97,8 +110,7 @@ def test_a_create_at_a_follower_goes_through_all_servers(three, pizza):
 
 def test_the_example_of_the_chapter_names_the_functions_that_run_today(pizza):
     """Otherwise record it anew: see recorded.py."""
-    steady = ("arrive", "session", "forward", "send", "log", "fsync", "ask", "hear", "fire", "reply")
-    assert functions(example().life, *steady) == functions(pizza.life, *steady)
+    assert functions(example().life, *STEADY) == functions(pizza.life, *STEADY)
 
 
 def test_the_record_of_each_fsync_is_the_line_of_zk_explain(three, pizza):
@@ -227,6 +239,30 @@ def test_a_session_begins_and_expires(three):
     assert begun.life.commit
     assert {pieces.piece_of(begun.life, step) for step in kinds(begun.life, "apply")} == {"session"}
     assert (ended.life.session, {step.text for step in kinds(ended.life, "change")}) == (session, {"/mine"})
+
+
+def test_a_follower_that_is_late_for_a_write_is_seen_to_receive_its_commit(tmp_path):
+    """Such a follower gets the proposal and the commit as one message, whether it was only slow or has been down."""
+    with recording(tmp_path) as ensemble:
+        first, late, leader = roles(ensemble)
+        with client(ensemble, first) as writer:
+            with client(ensemble, late) as watcher:
+                watch_pizza(ensemble, watcher)
+                ensemble.servers[late].pause()
+                writer.create("/pizza", b"hot")
+                writer.sync("/")  # After this answer, the leader has sent the commit to both followers.
+                ensemble.servers[late].resume()
+                slow = followed(tmp_path, "create /pizza", has_ended).life
+            ensemble.servers[late].kill()
+            writer.create("/pasta")
+            ensemble.servers[late].start()
+            followed(tmp_path, "create /pasta", lambda life: len(kinds(life, "change")) == 3)
+    missed = followed(tmp_path, "create /pasta").life  # All three files have ended now.
+    assert [kind for kind in path_of(slow, late) if kind not in ("fsync", "send")] == ["log", "hear", "change", "fire"]
+    assert functions(slow, *STEADY) == functions(example().life, *STEADY)
+    assert [step.name for step in kinds(missed, "send") if step.others == (late,)] == ["PROPOSAL", "COMMIT"]
+    (heard,) = (step for step in kinds(missed, "hear") if step.server == late)
+    assert (heard.name, heard.others) == ("COMMIT", (leader,))
 
 
 def test_a_learners_rules_are_named_with_their_source_and_their_mistake_shows(tmp_path):
