@@ -28,6 +28,7 @@ pytestmark = pytest.mark.long
 
 NOBODY = 65534
 PROMPT = "student>"
+LAST_BUTTON = "stop the servers, and go on"  # of a visit
 
 
 @pytest.fixture(scope="module")
@@ -102,7 +103,7 @@ def repair_one_rule(student: Learner, unit_name: str, exercise: str) -> None:
 
 
 def button_of(glass: str) -> str:
-    button = re.search(r"Enter: (.+?)  +\S", glass)  # Another key follows it, unless the row is only half drawn.
+    button = re.search(r"Enter: (.+?)  +\S", glass)  # Another key follows it.
     return button[1] if button else ""
 
 
@@ -110,18 +111,24 @@ def suspend_and_return(student: Learner, button: str) -> None:
     student.press("C-z", "Stopped")
     run(student, "jobs")
     type_command(student, "fg")
-    student.terminal.wait(lambda glass: button_of(glass) == button)
+    student.terminal.wait_for_frame(lambda glass: button_of(glass) == button)
 
 
 def take_the_visit(student: Learner) -> str:
     """Press Enter at each new button, until the unit's ending is back. Return all the pages, in one line."""
     pages = [student.terminal.glass()]
-    while len(pages) == 1 or "What next?" not in pages[-1]:
+
+    def has_new_button(glass: str) -> bool:
+        return button_of(glass) not in ("", button_of(pages[-1]))
+
+    while button_of(pages[-1]) != LAST_BUTTON:
         student.terminal.keys("Enter")
-        pages.append(student.terminal.wait(lambda glass: button_of(glass) not in ("", button_of(pages[-1]))))
+        pages.append(student.terminal.wait_for_frame(has_new_button))
         print(pages[-1])  # pytest shows it after a failure
         if len(pages) == 3:
             suspend_and_return(student, button_of(pages[-1]))
+    # A new button doesn't prove that the ending is whole: Textual first draws only the rows that have changed.
+    student.press("Enter", "What next?")
     return " ".join(" ".join(pages).split())
 
 

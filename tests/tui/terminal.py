@@ -20,6 +20,7 @@ PLAY = (
     "session = open_session(sys.argv[1], step=int(sys.argv[2])); session.polls.clear(); tui.show(session, view='steps')"
 )
 """The step view, without the questions of the story."""
+CAPTURE = ("capture-pane", "-p", "-t", "lab")
 
 
 class Terminal:
@@ -42,15 +43,33 @@ class Terminal:
 
     def glass(self) -> str:
         """What can be read on it now."""
-        return self.run("capture-pane", "-p", "-t", "lab")
+        return self.run(*CAPTURE)
 
     def wait(self, shows: Callable[[str], bool]) -> str:
-        """What is on it as soon as it shows this; whatever is written meanwhile makes us look again."""
+        """What is on it as soon as it shows this; whatever is written meanwhile makes us look again.
+
+        The rest of the screen may be half drawn. A test that reads more than it has waited for needs `wait_for_frame`.
+        """
         while not shows(text := self.glass()):
-            ready, _, _ = select.select([self.written], [], [], PATIENCE)
-            assert ready, f"nothing was written any more, and this is on the screen:\n{text}"
-            os.read(self.written, 1 << 16)
+            self._wait_for_output(text)
         return text
+
+    def wait_for_frame(self, shows: Callable[[str], bool]) -> str:
+        """Like `wait`, but look only between two of Textual's frames, since tmux reads a long frame in pieces.
+
+        Each frame ends by moving the cursor to the top left corner, unless an input field or an editor has had it.
+        """
+        cursor_and_glass = ("display-message", "-p", "-t", "lab", "#{cursor_x},#{cursor_y}", ";", *CAPTURE)
+        while True:
+            cursor, _, text = self.run(*cursor_and_glass).partition("\n")
+            if cursor == "0,0" and shows(text):
+                return text
+            self._wait_for_output(text)
+
+    def _wait_for_output(self, text: str) -> None:
+        ready, _, _ = select.select([self.written], [], [], PATIENCE)
+        assert ready, f"nothing was written any more, and this is on the screen:\n{text}"
+        os.read(self.written, 1 << 16)
 
     def takes_single_keys(self) -> bool:
         """Whether it is in raw mode. click switches to that after its prompt, and drops what was typed in between."""

@@ -14,9 +14,9 @@ pytestmark = pytest.mark.long
 SIZES = [(80, 24), (120, 40), (160, 45), (200, 60)]
 
 
-def shows(lab: Terminal, *facts: str) -> str:
+def shows(lab: Terminal, *facts: str) -> None:
     """Wait until all of this is on the screen, however its lines are broken."""
-    return lab.wait(lambda text: all(fact in plain(text) for fact in facts))
+    lab.wait(lambda text: all(fact in plain(text) for fact in facts))
 
 
 def plain(text: str) -> str:
@@ -43,16 +43,13 @@ def test_how_two_paxos_proposers_duel(size: tuple[int, int], tmp_path: Path) -> 
         lab.keys("r")
         shows(lab, "run until")
         lab.keys("a refusal", "Enter")
-        text = shows(
-            lab, "a1 receives Accept 1.p1 red from p1, and rejects it, because a1 promised 1.p2, which is higher"
-        )
-        assert "⊘" in text
-        assert "p1 and p2 meet in a1 and a2" in text, "why both cannot win"
+        refusal = "a1 receives Accept 1.p1 red from p1, and rejects it, because a1 promised 1.p2, which is higher"
+        why_both_cannot_win = "p1 and p2 meet in a1 and a2"
+        shows(lab, refusal, "⊘", why_both_cannot_win)
         lab.keys("r")
         shows(lab, "run until")
         lab.keys("p2.ballot = Ballot(2, p2)", "Enter")
-        text = shows(lab, "p2's timer", "Prepare 2.p2")
-        assert "Accept 2.p1" in text, "the ballot stands on the arrow"
+        shows(lab, "p2's timer", "Prepare 2.p2", "Accept 2.p1")  # The ballot stands on the arrow.
 
 
 @pytest.mark.soak_only(ci_runs="test_how_two_paxos_proposers_duel", cases=["200x60"])

@@ -35,7 +35,9 @@ def test_a_viewer_steps_forward_back_and_into_a_fault(size: tuple[int, int], tmp
         lab.keys("Left")
         lab.wait(lambda text: "step 2/15" in text)
         lab.keys("c")
-        crashed = lab.wait(lambda text: "step 3/3" in text and "Started a new branch here" in " ".join(text.split()))
+        crashed = lab.wait_for_frame(
+            lambda text: "step 3/3" in text and "Started a new branch here" in " ".join(text.split())
+        )
         assert "✗" in crashed
         assert max(map(len, crashed.splitlines())) >= size[0] - 1
         lab.keys("<")
@@ -70,7 +72,7 @@ def test_q_gives_the_terminal_back(tmp_path: Path) -> None:
 
 def test_a_terminal_without_colours_can_read_it(tmp_path: Path) -> None:
     with terminal(tmp_path, (80, 24), "two-phase-commit/storm", step=12, env="env NO_COLOR=1") as lab:
-        text = lab.wait(lambda text: "step 12/34" in text and "drop Yes" in text)
+        text = lab.wait_for_frame(lambda text: "step 12/34" in text and "drop Yes" in text)
         assert "✗ drop Yes" in text
         coloured = lab.run("capture-pane", "-p", "-e", "-t", "lab")
         assert "\x1b[38;2;255;122;69m" not in coloured, "the colour of faults"

@@ -59,11 +59,11 @@ def shows_a_stat_both_ways(lab: Terminal) -> None:
 
 
 def has_one_name_for_a_session(lab: Terminal) -> None:
-    text = lab.wait(lambda text: "● live" in text)
+    text = lab.wait_for_frame(lambda text: "● live" in text)
     last_round = int(re.findall(r" \d+/(\d+)", text)[0])
     for earlier_round in reversed(range(last_round)):  # The round in which a write starts names its session.
         lab.keys("Left")
-        text = lab.wait(re.compile(f" {earlier_round}/{last_round}").search)
+        text = lab.wait_for_frame(re.compile(f" {earlier_round}/{last_round}").search)
         if "Session 0x" in text:
             break
     (session,) = re.findall(r"Session (0x\w+) creates /pizza", text)
