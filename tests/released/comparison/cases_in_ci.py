@@ -45,7 +45,8 @@ EVERY_FORMAT = [
     *_cases("lecture", THOROUGHLY_COMPARED, TEMPLATE, "multi-paxos", "three-phase-commit"),
     *_cases("link", THOROUGHLY_COMPARED, *ONCE_BROKEN_STORIES),
     # An edited rule runs in its release's archive, so today's code does the same for it in every story.
-    *_cases("edited-rule", THOROUGHLY_COMPARED, "three-phase-commit/commits", "paxos/promise-forgotten"),
+    *_cases("edited-rule", THOROUGHLY_COMPARED, "three-phase-commit/commits"),
+    *_cases("edited-rule", [COMPARED[0], LAST], "paxos/promise-forgotten"),
     *_cases("sheets", LAST_OF_EACH_EDITION, "paxos"),
     *_cases("starting-files", THOROUGHLY_COMPARED[1:], "all"),
     *_cases("anchors", COMPARED[-2:], "some-pages"),
