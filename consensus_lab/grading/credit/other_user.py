@@ -30,7 +30,9 @@ def other_user(lesson: Lesson) -> list[int]:
 
 def why_no_other_user(lesson: Lesson | None = None) -> str:
     """Why submissions cannot run as the unprivileged user "nobody". Empty if they can."""
-    if not hasattr(os, "geteuid") or os.geteuid() != 0:
+    if not _has_root():
+        return tr("this system cannot run them as another user")
+    if os.geteuid() != 0:
         return tr("only root can run them as another user")
     pytest_spec = importlib.util.find_spec("pytest")
     pytest_file = pytest_spec.origin if pytest_spec else None
@@ -45,10 +47,17 @@ def why_no_other_user(lesson: Lesson | None = None) -> str:
 
 def warning() -> str:
     """A sentence for the teacher who has graded a class; empty if the submissions ran as another user."""
+    if not _has_root():  # There is nothing that the teacher could do about it.
+        return tr("The submissions ran with your permissions.")
     reason = why_no_other_user()
     if not reason:
         return ""
     return tr("The submissions ran with your permissions: {why}.", why=reason)
+
+
+def _has_root() -> bool:
+    """Whether this system has Unix's users. Windows doesn't."""
+    return hasattr(os, "geteuid")
 
 
 def _ids() -> list[int]:
