@@ -54,7 +54,7 @@ class Failure(NamedTuple):
     difference: tuple[str, ...] = ()  # where the library first acts differently; the last line says what it does
     why_unsaved: str = ""  # why there is no `run`, if its trace could not be written
     run: SavedRun | None = None
-    unwritten_rule: str = ""  # the rule that asks the `question`, as Class.method
+    unwritten_rule: str = ""  # the rule that has raised NotImplementedError, as Class.method
 
     @classmethod
     def of(cls, text: str) -> Failure:

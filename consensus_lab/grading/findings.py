@@ -109,6 +109,8 @@ class SubjectCase(ABC):
 class NotWritten(Refuted):
     """The method that the student must write still raises the NotImplementedError that it came with."""
 
+    is_begun = False  # whether the student has written code above that raise: see `leftover_raise`
+
 
 class NeverEnds(Refuted):
     """A rule was still running when its time was up."""

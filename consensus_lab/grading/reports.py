@@ -63,7 +63,7 @@ class Result:
     duration: float = 0.0  # seconds
     file: str = ""
     line: int = 0
-    written: bool = True  # False if the student's method still raises the NotImplementedError that it came with
+    written: bool = True  # False if the student's method has nothing but the NotImplementedError that it came with
     printed: str = ""  # the output of the student's code
     # How much the test has tried, such as {"seeds": 200} for 200 random runs.
     judged: dict[str, int] = field(default_factory=dict, compare=False)
@@ -94,6 +94,11 @@ class Result:
         return self.failure.without_answer() if self.written else self.failure._replace(setting="", steps=())
 
     @property
+    def has_leftover_raise(self) -> bool:
+        """Whether the student has written the rule, but has left its `raise NotImplementedError` below that code."""
+        return self.written and bool(self.failure.unwritten_rule)
+
+    @property
     def exercise_number(self) -> str:
         """The number of the exercise, such as "2" for the test 2.3."""
         return self.number.partition(".")[0]
@@ -109,7 +114,7 @@ class Result:
     @property
     def can_be_repeated(self) -> bool:
         """Whether ``grade --again`` on this test's exercise shows this failure."""
-        if self.status != "fail" or not self.written or self.hidden:
+        if self.status != "fail" or not self.written or self.has_leftover_raise or self.hidden:
             return False
         # In two cases the test itself has passed, and the report has failed it afterward. Then nothing can be replayed.
         is_borrowed = self.message == tr(LENT)  # the library's rule has passed the test in place of the student's

@@ -50,7 +50,8 @@ def _answered_exercises(lesson: Lesson) -> list[str]:
     else:
         report = grade_text(lesson, f"{lesson.read('exercise.py')}\n{PROBE} = True\n", explain=False)
         # A wrong rule is an answer, too. Its tests fail, but not with the exercise's question.
-        wrong = [result for result in report.results if result.status == "fail" and result.written]
+        failed = [result for result in report.results if result.status == "fail"]
+        wrong = [result for result in failed if result.written and not result.has_leftover_raise]
         answered = [result for result in report.results if result.earned] + wrong
     if report.errors:
         raise BadInput(f"{lesson.folder / 'exercise.py'} was not adopted, because it does not load: {report.errors[0]}")

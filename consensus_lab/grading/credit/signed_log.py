@@ -15,6 +15,7 @@ from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from consensus_lab.grading.leftover_raise import given_statements
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.sentences import tr
 
@@ -75,6 +76,7 @@ class Orders:
     lesson: str = ""  # the path of its folder
     bases: dict[str, str] = field(default_factory=dict)  # by exercise: the library's class, as MODULE:CLASS
     rules: dict[str, list[str]] = field(default_factory=dict)  # by exercise: the methods to write
+    given: list[str] = field(default_factory=list)  # the statements that the template has in those methods
     library: list[str] = field(default_factory=list)  # the library's classes that would solve a project
     modules: str = ""  # the folder from which the lesson's own modules are imported, if it has any
 
@@ -115,7 +117,8 @@ def orders_for(lesson: Lesson, **other_fields: Any) -> Orders:
     The exercises and their base classes are read from the lesson's original file, because a submission could lie.
     """
     imported: dict[str, str] = {}  # by the name that exercise.py uses: MODULE:NAME
-    for node in ast.walk(lesson.parsed("exercise.py")):  # An import that older kits lack is inside a `try`.
+    template = lesson.parsed("exercise.py")
+    for node in ast.walk(template):  # An import that older kits lack is inside a `try`.
         if isinstance(node, ast.ImportFrom):
             for alias in node.names:
                 imported[alias.asname or alias.name] = f"{node.module}:{alias.name}"
@@ -124,6 +127,7 @@ def orders_for(lesson: Lesson, **other_fields: Any) -> Orders:
         # For each exercise, the library's class from which it derives, and then the methods that the student writes.
         bases={exercise.name: imported[exercise.base] for exercise in lesson.exercises if exercise.base in imported},
         rules={exercise.name: list(exercise.rules) for exercise in lesson.exercises},
+        given=given_statements(template),
         library=list(lesson.library),
         # A lesson may bring Python files of its own, which the tests then import from its folder.
         modules=str(lesson.folder) if lesson.modules else "",

@@ -63,7 +63,7 @@ def exercise(request: pytest.FixtureRequest) -> Iterator[Submission]:
     except BadInput:  # Plain pytest also runs on a file whose lesson is not known.
         all_orders = Orders()
     # The submission can reach this copy of the orders, so it must not contain the key that signs the log.
-    orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules)
+    orders = Orders(lesson=all_orders.lesson, bases=all_orders.bases, rules=all_orders.rules, given=all_orders.given)
     taught_token = taught.set(_words_of(orders.lesson))
     omitted_token = omitted_runs.set(all_orders.omitted_runs if logged_run else "unwritten")
     try:

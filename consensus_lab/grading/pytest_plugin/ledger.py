@@ -14,6 +14,7 @@ from consensus_lab.grading.admission import Remedies
 from consensus_lab.grading.credit.signed_log import Orders
 from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, is_unsafe
 from consensus_lab.grading.judged import notes
+from consensus_lab.grading.leftover_raise import explain_leftover_raise
 from consensus_lab.grading.predictions import Prediction
 from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.promises.missing_calls import add_advice
@@ -82,10 +83,17 @@ class Ledger:
             try:
                 return (yield)
             except Refuted as error:
-                is_wrong_or_unwritten = type(error) in (Refuted, NotWritten)
-                if self.orders.explain and submission is not None and is_wrong_or_unwritten:
-                    add_advice(error, submission.path, exercise_of(item), submission.module, self.orders.lesson)
+                if submission is not None:
+                    self._explain(error, submission, exercise_of(item))
                 raise
+
+    def _explain(self, error: Refuted, submission: Submission, exercise: str) -> None:
+        """Add to the message of a failure what the text of the student's code tells about its cause."""
+        if isinstance(error, NotWritten) and _has_rules_to_write(submission, exercise):
+            explain_leftover_raise(error, submission.path, submission.orders.given)
+        is_wrong_or_unwritten = type(error) in (Refuted, NotWritten)
+        if self.orders.explain and is_wrong_or_unwritten:
+            add_advice(error, submission.path, exercise, submission.module, self.orders.lesson)
 
     def _time_limit_of(self, item: pytest.Item) -> float:
         """The seconds of CPU time that a test may take. The test fails here if the time for all tests is used up."""
@@ -134,6 +142,16 @@ def _giving(remedies: Remedies, item: pytest.Item) -> Iterator[None]:
     note = "As it is, this class won't run on real servers or a free board. {remedy}"
     for remedy in filter(None, remedies):
         notes.shortcomings.append(tr(note, remedy=remedy))
+
+
+def _has_rules_to_write(submission: Submission, exercise: str) -> bool:
+    """Whether this is a programming exercise of a known lesson.
+
+    A prediction or a game reaches its raise only if it has no answer for one puzzle, so deleting that would not help.
+    """
+    student_class = getattr(submission.module, exercise, None)
+    is_puzzle = isinstance(student_class, type) and issubclass(student_class, Prediction | Adversary)
+    return bool(submission.orders.lesson) and not is_puzzle
 
 
 def _submission_of(item: pytest.Item) -> Submission | None:

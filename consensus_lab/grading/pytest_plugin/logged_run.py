@@ -263,7 +263,7 @@ class LoggedRun:
         result.unsafe = result.status == "fail" and is_unsafe(error, rubric)
         # This is true if an optional stage has found a violation that also occurs without that stage's feature.
         result.without_extra = isinstance(error, Refuted) and error.without_extra
-        result.written = not isinstance(error, NotWritten)
+        result.written = not isinstance(error, NotWritten) or error.is_begun
 
     def _store_case(self, item: pytest.Function, error: BaseException) -> None:
         """Save the inputs of an exercise's most instructive failure, so that ``grade --again`` can replay them."""

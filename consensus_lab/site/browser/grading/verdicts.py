@@ -32,7 +32,9 @@ from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.site.browser.lesson_boards import with_prints
 
 Json = dict[str, Any]
-FILE_AND_LINE = re.compile(r"(?<![\w/])(?P<file>\w+\.py)\W{0,2}(?P<word>line |第 ?)(?P<number>\d+)")
+FILE_AND_LINE = re.compile(
+    r"(?<![\w/])(?P<file>\w+\.py)\W{0,2}(?P<word>lines? |第 ?)(?P<number>\d+)(?:(?P<to> to | 到 )(?P<last>\d+))?"
+)
 """Matches a place in the student's folder. The errors of the kernel and of the loader give it only in their text."""
 ANY_LINE = re.compile(rf"{FILE_AND_LINE.pattern}|(?P<python_word>(?:on|at) line )(?P<python_number>\d+)")
 """The same, or a line that Python names inside a syntax error, as in "after 'if' statement on line 33"."""
@@ -157,6 +159,8 @@ def _renumbered(sentence: str, editor: Json) -> tuple[str, list[int]]:
             return match[0]
         lines.append(line)
         place = f"{match['word'] or match['python_word']}{line}"
+        if match["last"]:
+            place += f"{match['to']}{line + int(match['last']) - number}"
         return place.capitalize() if match.start() == 0 else place
 
     return ANY_LINE.sub(renumber, sentence), lines

@@ -5,7 +5,7 @@ from __future__ import annotations
 from types import ModuleType
 from typing import TYPE_CHECKING
 
-from consensus_lab.grading.findings import NotWritten, Refuted, asks
+from consensus_lab.grading.findings import NotWritten, Refuted, unwritten
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.recipes.locks import Lock
@@ -46,7 +46,7 @@ def lock_of(exercise: Submission | ModuleType, locks: Submission | ModuleType) -
     try:
         lock = exercise.my_lock(locks)
     except NotImplementedError as error:
-        raise NotWritten(asks(error)) from None  # `asks` quotes the question that the empty method raises.
+        raise NotWritten(unwritten(error)) from None
     except (Exception, TimeLimit) as error:
         raise Refuted(tr("{rule} raised {error}", rule="my_lock", error=f"{type(error).__name__}: {error}")) from None
     if not (isinstance(lock, type) and issubclass(lock, Lock)):
