@@ -174,7 +174,7 @@ class Finding:
         rule = self._rule_name
         step = len(self.steps) if self.step is None else self.step
         # If the student supplies a schedule instead of code, `given` is the number of setup steps before it.
-        is_before_students_part = step == self.given
+        is_before_students_part = step == self.given and not self.when
         if self.kind is NotWritten or not rule or is_before_students_part:
             return ""
         if self.when:  # a description of the case, which is shown in place of a step's number

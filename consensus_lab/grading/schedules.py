@@ -21,7 +21,9 @@ from consensus_lab.check.engine.state_space import Space
 from consensus_lab.grading.exercise_checks import begin, raised
 from consensus_lab.grading.findings import Finding
 from consensus_lab.grading.predictions import answer_to
+from consensus_lab.grading.schedule_lines import schedule_lines
 from consensus_lab.language.sentences import in_clauses, tr, translated
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World
@@ -56,6 +58,8 @@ class Game:
     claim: Always | Quiescent  # invariants that should hold in every state, or else when nothing more can happen
     # True in the copy for a student, in which the game is still unsolved, so `shortest` refuses to answer.
     open: bool = False
+    # Says in a sentence what a state that has not won the game looks like, in the words of the protocol.
+    describe: Callable[[World], str] | None = None
 
     @cached_property
     def shortest(self) -> tuple[str, ...]:
@@ -186,18 +190,18 @@ def played(adversary: Adversary, game: Game) -> Played:
     # A student's method gets the game as an open problem, without its solution. The library's own method needs that.
     is_students_method = unwrap(type(adversary).schedule) is not Adversary.schedule
     game_to_show = replace(game, open=is_students_method)
-    schedule = answer_to(adversary.schedule, game_to_show, match.finding(tr("before the first step")))
-    for number, text in enumerate(schedule.splitlines(), 1):
-        line = text.partition("#")[0].strip()  # A # starts a comment.
-        if line and not game.is_won(match.stage):
-            match.take(line, tr("at line {number}, '{line}', after these steps", number=number, line=line))
+    schedule = answer_to(adversary.schedule, game_to_show, match.finding(where=""))
+    lines = schedule_lines(schedule, unwrap(type(adversary).schedule))
+    for line in lines:
+        if not game.is_won(match.stage):
+            match.take(line.choice, tr("at '{choice}' ({place})", choice=line.choice, place=line.place))
 
     steps = len(match.stage.steps) - game.given  # how many steps the student's schedule has added to the setup
     if not game.is_won(match.stage):
         if not steps:
             unplayed = tr('you have not played the game "{name}" yet', name=translated(game.name))
-            match.fail(tr("before the first step"), unplayed)
-        when = tr("after its only step") if steps == 1 else tr("after all its {steps} steps", steps=steps)
+            match.fail("", unplayed)
+        when = tr("after its last choice, '{choice}' ({place})", choice=lines[-1].choice, place=lines[-1].place)
         match.fail(when, _why_not_won(game, match.stage))
     # Timeouts that could not help are not counted.
     return Played(steps=steps - match.futile, shortest=len(game.shortest))
@@ -237,15 +241,18 @@ class Match:
             finding.refute()
 
     def finding(self, where: str) -> Finding:
-        """Begin the description of a failure, with the steps so far. The caller adds what has failed."""
+        """Begin the description of a failure, with the steps so far. The caller adds what has failed.
+
+        `where` names the student's line. The number of a step would not help, because it counts the setup steps, too.
+        """
         steps = tuple(self.stage.steps)
         given = self.game.given  # the number of setup steps, which come before the student's
         if len(steps) > given:
-            how = tr("In the schedule for '{name}', {where}:", name=self.game.name, where=where)
+            how = tr("In the schedule for '{name}', these steps were played:", name=self.game.name)
         else:
             possible_moves = "; ".join(map(str, self.stage.world.moves()))
             how = tr("In the game '{name}', you could begin with: {steps}", name=self.game.name, steps=possible_moves)
-        return Finding("", how, self.stage.cast, self.stage.picker, steps, rule=self.rule, given=given)
+        return Finding("", how, self.stage.cast, self.stage.picker, steps, rule=self.rule, given=given, when=where)
 
     def fail(self, where: str, claim: str) -> NoReturn:
         """Fail the test, by raising Refuted with the reason `claim` and the steps so far."""
@@ -262,4 +269,9 @@ def _why_not_won(game: Game, stage: Stage) -> str:
         # False sorts before True, so this is the first choice that is not futile.
         step = min(stage.world.moves(), key=lambda choice: game.is_futile(stage.world, choice))
         return tr("the run is not over: {step} could still happen, and may help", step=step)
-    return "; ".join(tr("{claim} still holds", claim=claim.in_words) for claim in game.claim.invariants)
+    claims = tr(" or ").join(claim.in_words for claim in game.claim.invariants)
+    if game.claim.when_quiescent:
+        reason = tr("You have not won: the run must end in a state that violates {claim}.", claim=claims)
+    else:
+        reason = tr("You have not won: one of your steps must violate {claim}, and none does.", claim=claims)
+    return joined([reason, game.describe(stage.world)]) if game.describe else reason

@@ -414,4 +414,5 @@ class TestBlockingAdversary:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", GAMES, ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.BlockingAdversary(), game).award(record_property, 2)

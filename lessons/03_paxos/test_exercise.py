@@ -387,4 +387,5 @@ class TestChoosingAdversary:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", PAXOS, ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.ChoosingAdversary(), game).award(record_property, 2)

@@ -423,4 +423,5 @@ class TestMisleadingAdversary:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", multi_paxos_games(), ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.MisleadingAdversary(), game).award(record_property, 2)

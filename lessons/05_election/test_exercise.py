@@ -426,4 +426,5 @@ class TestCampaigningAdversary:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", election_games(), ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.CampaigningAdversary(), game).award(record_property, 2)

@@ -427,6 +427,7 @@ class TestHurryingAdversary:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", zab_games(), ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.HurryingAdversary(), game).award(record_property, 2)
 
 

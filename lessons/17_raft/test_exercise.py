@@ -319,4 +319,5 @@ class TestSaboteur:
     @points(2, rubric="adversary", seconds=120)
     @pytest.mark.parametrize("game", GAMES, ids=lambda game: game.name)
     def test_your_schedule_wins_the_game(self, exercise, game, record_property):
+        """The game"""
         played(exercise.Saboteur(), game).award(record_property, 2)

@@ -11,6 +11,7 @@ from consensus_lab.check.liveness import everyone_decides
 from consensus_lab.grading.authoring.wrong_answers import WRONG_SCHEDULES
 from consensus_lab.grading.exercise_checks import NotWritten, Refuted
 from consensus_lab.grading.schedules import LEAST, Adversary, Game, Played, played
+from consensus_lab.protocols.election.teaching.exercises.games import election_games
 from consensus_lab.protocols.paxos.teaching.exercises.games import PAXOS
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.protocols.two_phase_commit.invariants import agreement
@@ -36,7 +37,7 @@ class Says(Adversary):
 def refused(text: str, game: Game = SPLIT) -> str:
     with pytest.raises(Refuted) as error:
         played(Says(text), game)
-    return re.sub(r"\n  Says.schedule fails at step \d+\.", "", str(error.value))
+    return str(error.value)
 
 
 class WithoutProcesses:
@@ -98,10 +99,34 @@ def test_an_award_is_points_and_a_remark() -> None:
 def test_an_impossible_line_is_reported_with_the_possible_ones() -> None:
     said = refused("submit coordinator Begin\nsync p1")
     assert said.startswith("cannot sync p1: it has written nothing that is not durable yet. Possible here: ")
-    assert (
-        "In the schedule for 'split', at line 2, 'sync p1', after these steps:\n     1  The coordinator receives Begin"
-        in said
-    )
+    assert "Says.schedule fails at 'sync p1' (" in said
+    assert "In the schedule for 'split', these steps were played:\n     1  The coordinator receives Begin" in said
+
+
+def test_a_failure_names_the_line_of_the_file_or_else_counts_the_choices() -> None:
+    class Writes(Adversary):
+        def schedule(self, game: Game) -> str:
+            return """
+                # The first line is fine.
+                submit coordinator Begin
+
+                sync p2  # This one is not.
+            """
+
+    line = Writes.schedule.__code__.co_firstlineno + 5
+    with pytest.raises(Refuted, match=rf"Writes\.schedule fails at 'sync p2' \(test_schedules\.py, line {line}\)\."):
+        played(Writes(), SPLIT)
+    assert "fails at 'sync p1' (choice 2 of the schedule)." in refused("submit coordinator Begin\nsync p1")
+    assert "fails at 'sync p1' (" in refused("sync p1")
+
+
+def test_a_lost_election_says_who_has_settled() -> None:
+    old_log, no_quorum = election_games()
+    votes = "deliver n2 -> n1 Notification\n" + "deliver n1 -> n2 Notification\n" * 2
+    assert "No server has become the leader yet." in refused(votes, old_log)
+    assert "No server has settled on a leader yet." in refused(votes, no_quorum)
+    assert "n2 has become the leader, but" in refused(votes + "fire n2 FinalizeWait", old_log)
+    assert "settled on a leader (n2) has seen a quorum" in refused(votes + "fire n2 FinalizeWait", no_quorum)
 
 
 def test_an_invalid_line_is_reported_with_the_correct_form() -> None:
@@ -124,10 +149,11 @@ def test_the_bound_is_the_rule_of_the_game(line: str, says: str) -> None:
 
 
 def test_a_schedule_that_is_too_short_is_reported_with_the_claim_that_still_holds() -> None:
-    assert refused("submit coordinator Begin").startswith("AC1 (all decisions are the same) still holds")
+    assert refused("submit coordinator Begin").startswith("You have not won: one of your steps must violate AC1 (")
     soon = refused("\n".join(BLOCK.shortest[:-1]), BLOCK)
     assert soon.startswith("The run is not over: ")
-    assert soon.splitlines()[1] == f"  In the schedule for 'block', after all its {len(BLOCK.shortest) - 1} steps:"
+    last_choice = f"'{BLOCK.shortest[-2]}' (choice {len(BLOCK.shortest) - 1} of the schedule)"
+    assert soon.splitlines()[1] == f"  Says.schedule fails after its last choice, {last_choice}."
 
 
 def test_an_unwritten_schedule_shows_its_question() -> None:

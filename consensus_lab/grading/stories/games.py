@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from consensus_lab.check.claims import Always
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.check.wrong_variants.searching import exploration
 from consensus_lab.grading.schedules import Game
+from consensus_lab.sim import World
 
 
-def against(name: str, protocol: str, mutant: str) -> Game:
+def against(name: str, protocol: str, mutant: str, describe: Callable[[World], str] | None = None) -> Game:
     """Make a puzzle in which the student must find a schedule that breaks `mutant`, a buggy variant of a protocol.
 
     The puzzle has the same invariant, limit on faults and starting point as the model checker's search for that bug.
@@ -16,4 +19,4 @@ def against(name: str, protocol: str, mutant: str) -> Game:
     variant = next(variant for variant in bank(protocol) if variant.name == mutant)
     search = exploration(protocol, variant)
     invariant = next(invariant for invariant in search.cast.invariants if invariant.name == variant.refutes)
-    return Game(name, search, Always((invariant,)))
+    return Game(name, search, Always((invariant,)), describe=describe)
