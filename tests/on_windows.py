@@ -12,6 +12,7 @@ LEFT_OUT = {
     "it forks, or uses a terminal or another call that only Unix has": """
         check/test_workers.py
         cli/test_keyboard.py
+        grading/test_debugger.py
         net/test_disk.py
         zookeeper/serve/ensemble/test_snapshots.py
         zookeeper/serve/test_child.py

@@ -26,6 +26,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import followed
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.script import Beat, ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import CannotStart, Stage, Unmet
@@ -356,6 +357,7 @@ class SimulatedRun:
         missed_goals = last_world.violations(tuple(goals))
         return missed_goals[0] if missed_goals else None
 
+    @breakpoints()
     def repeat_failure(self, failed: FailedRun, eventually: Sequence[Invariant]) -> Finding:
         """Repeat in the simulator a failure that the fuzzer's engine has found, and return its finding.
 
@@ -471,6 +473,7 @@ def _on_fuzzers_engine(cast: Cast) -> Iterator[None]:
         raise NeedsSimulator from error
 
 
+@breakpoints()
 def shortened(cast: Cast, failed: FailedRun, conditions: Conditions) -> FailedRun:
     """Shrink a failing run, by removing the steps that the failure does not need.
 

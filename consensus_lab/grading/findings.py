@@ -28,6 +28,7 @@ from consensus_lab.narrator.lines import fitting
 from consensus_lab.narrator.steps import sentence
 from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.comparison import Comparison
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.catalogue import RECIPE, refuse_unrepeatable
 from consensus_lab.scenarios.descriptor import descriptor
 from consensus_lab.scenarios.script_runner import Unmet
@@ -157,7 +158,9 @@ class Finding:
         omitted = omitted_runs.get()
         if omitted == "all" or (omitted == "unwritten" and self.kind is NotWritten):
             raise self.kind(failure._replace(setting=""), self, case or self.cast) from None
-        raise self.kind(self._with_run(failure), self, case or self.cast) from None
+        with breakpoints():  # The student's rules run again.
+            failure = self._with_run(failure)
+        raise self.kind(failure, self, case or self.cast) from None
 
     @property
     def _rule_name(self) -> str:

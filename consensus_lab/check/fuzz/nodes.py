@@ -47,6 +47,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.failure import unknown_receiver_error
 from consensus_lab.kernel.notation import render
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.coverage import watcher
@@ -553,7 +554,8 @@ class CachedNodes(NodeEngine):
         # A cache is correct only for deterministic rules. To test that, the first steps of a user's process are
         # computed twice. The repeater keeps count, and says whether this is one of them.
         if self._repeater.wants(before.process):
-            second_result = super().step(before, event, journal)
+            with breakpoints():  # A debugger has already stopped in this step.
+                second_result = super().step(before, event, journal)
             if step != second_result:
                 raise NotDeterministic.of_step(before.process, event.choice)
         if self._coverage_states is not None:

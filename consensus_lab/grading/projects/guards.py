@@ -44,6 +44,7 @@ from consensus_lab.kernel.notation import field_names
 from consensus_lab.kernel.state import UnsupportedState, attributes_of, is_helper
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.framing import LONGEST
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.time_limit import too_long
 from consensus_lab.scenarios.user_files import read_text
 
@@ -233,7 +234,7 @@ class Guards:
 
         def step_depends_on(variables: list[Variable]) -> bool:
             # Give these variables their initial contents for the repetition, and hide what the rule prints again.
-            with as_at_first(variables), redirect_stdout(io.StringIO()):
+            with as_at_first(variables), redirect_stdout(io.StringIO()), breakpoints():
                 return repeat_step() != outcome
 
         if not step_depends_on(changed):

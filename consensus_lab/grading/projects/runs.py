@@ -49,6 +49,8 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.state import UnsupportedState
 from consensus_lab.kernel.trace import RAISED, SECOND
 from consensus_lab.language.sentences import in_clauses, tr, translated
+from consensus_lab.scenarios.breakpoints import breakpoints
+from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Choice, Impossible, Pick, RuleFailed, World
 from consensus_lab.sim.pickers import Seeded
@@ -126,15 +128,17 @@ class ExtraStage:
         if self.plain is None or cast.links is not Links.FIFO:
             return
         plain_cast = self.plain(cast)
-        with GUARDS.get().resting():
+        with GUARDS.get().resting(), breakpoints():
             moves = Player(plain_cast).alike(picks)  # the same choices, as far as these nodes allow
         adapted_picks = [Pick(move.pick.choice, move.world.now) for move in moves]
         (campaign,) = _campaigns_for(plain_cast, repeating(adapted_picks, down), cached=False)
-        failure = campaign.run([1])
-        if failure is None:
-            return
+        with breakpoints():
+            failure = campaign.run([1])
+            if failure is None:
+                return
+            failure = worst_outcome(campaign, failure)
         try:
-            refute(campaign, worst_outcome(campaign, failure))
+            refute(campaign, failure)
         except Refuted as error:
             error.without_extra = not isinstance(error, NotWritten)
             raise
@@ -142,7 +146,7 @@ class ExtraStage:
     def is_unsafe_without_feature(self, error: Unsafe) -> bool:
         """Whether the run that has violated an invariant also does so without the added feature."""
         plain_cast = self.plain(error.case) if self.plain else error.case  # `case` is the cast of the failed run
-        with GUARDS.get().resting(), Printed(lambda: 0):  # Replay without the guards, and hide the output.
+        with GUARDS.get().resting(), unnoticed():
             player = Player(plain_cast)
             last_world = player.world_after(player.alike(error.picks))
         return any(invariant.refute(last_world) for invariant in plain_cast.invariants)
@@ -278,7 +282,8 @@ def _play_trial(casts: Sequence[Cast], trial: PlannedRuns, *, shrinks: bool, cac
                 _refute_quiet_flood(campaign.cast, schedule, seed)
             continue
 
-        failure = worst_outcome(campaign, failure)
+        with breakpoints():
+            failure = worst_outcome(campaign, failure)
         raise_failure = partial(refute, campaign, failure, seeds[index + 1 :], shrinks=shrinks)
         if extra_stage and extra_stage.postpones(campaign.cast, failure, raise_failure):
             continue
@@ -354,7 +359,8 @@ def survives_script(cast: Cast, beats: str, *, seed: int = 1) -> None:
             refute(Campaign(cast, menu=()), failure)
         if not has_reached_end:
             # Play it again with `script`, which raises Refuted and explains an error or an endless loop in a rule.
-            script(cast, beats, seed=seed)
+            with breakpoints():
+                script(cast, beats, seed=seed)
     tally.update(scripts=1)
 
 
@@ -422,7 +428,7 @@ def refute(
     if _is_flood(failure):
         _refute_flood(cast, failure.trail)
 
-    with guards.resting():  # The guards are off while the run is replayed and shortened.
+    with guards.resting(), breakpoints():  # The guards are off while the run is replayed and shortened.
         similar_failures = more_failures(campaign, failure, seeds) if shrinks else ()
         finding = investigate(cast, failure, shrinks=shrinks, others=similar_failures)
         if isinstance(error, RuleRaised):
@@ -439,7 +445,7 @@ def refute(
 def refute_run(cast: Cast, trail: Sequence[Pick], sentence: str, kind: type[Refuted] = Refuted) -> NoReturn:
     """Raise an error of this `kind`. Its message has the sentence, and then the run `trail` without shortening."""
     __tracebackhide__ = True
-    with GUARDS.get().resting():
+    with GUARDS.get().resting(), breakpoints():
         finding = finding_of_run(cast, trail, sentence)
         raise _with_its_run(kind(_message_of(finding)), finding) from None
 
@@ -451,7 +457,7 @@ def refute_exception(story: Story) -> NoReturn:
     trail = [Pick(step.choice, step.world.now) for step in story.trace]
     if guards.broken:
         refute_run(story.cast, trail, guards.broken)
-    with guards.resting():
+    with guards.resting(), breakpoints():
         finding = finding_of_run(story.cast, trail, in_clauses(story.ending))
         raise _with_its_run(Refuted(_message_of(finding)), replace(finding, story=story)) from None
 
@@ -493,7 +499,8 @@ def _refute_quiet_flood(cast: Cast, schedule: Schedule, seed: int) -> None:
     # The fuzzer records the choices only of a failing run. So repeat the seed with a goal that is never reached.
     failing_cast = replace(cast, eventually=(UNREACHABLE_GOAL,))
     impatient_schedule = replace(schedule, patience=0.0)
-    failure = Campaign(failing_cast, menu=(), schedule=impatient_schedule).failure(seed)
+    with breakpoints():
+        failure = Campaign(failing_cast, menu=(), schedule=impatient_schedule).failure(seed)
     if failure is None or isinstance(failure.error, RuleRaised):
         return
     choices_before_repair = failure.error.repaired or 0
@@ -528,7 +535,7 @@ def _refute_flood(cast: Cast, trail: Sequence[Pick]) -> None:
     seconds = (trail[-1].at or 0) / SECOND
     sentence = tr(FLOODS, count=len(trail), seconds=seconds, **culprit)
     beginning = trail[: flood_start + FLOOD_KEPT]
-    with GUARDS.get().resting():
+    with GUARDS.get().resting(), breakpoints():
         shorter = shortened_flood(cast, beginning, flooding_class, FLOOD_KEPT)
         original_length = len(trail) if len(shorter) < len(beginning) else 0
         finding = finding_of_run(cast, shorter, sentence, shortened_from=original_length)

@@ -45,7 +45,7 @@ import os
 import random
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager, nullcontext, suppress
 from importlib import import_module
 from itertools import product
 from typing import Any, NamedTuple, NoReturn
@@ -66,6 +66,7 @@ from consensus_lab.grading.runner import probes
 from consensus_lab.installation import command_to_install
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim.printing import Printed
 
 __all__ = ["Trial", "brief", "keeps", "keeps_in_each", "works_off"]
@@ -146,7 +147,8 @@ def keeps(
     if search.has_only_picks(failed):
         # All random choices of this case came from `pick`, so our own shrinker takes over. Its tries are cheaper than
         # those of hypothesis, so there can be more of them.
-        failed = shrink_picks(failed, search.play_plan, tries=3 * shrinks)
+        with breakpoints():
+            failed = shrink_picks(failed, search.play_plan, tries=3 * shrinks)
     raise failed.trial.failure(failed.error) from None
 
 
@@ -268,11 +270,13 @@ class _CaseSearch:
 
     def _play_drawn_case(self, draw: Callable[[SearchStrategy[Any]], Any]) -> bool:
         """Play a case with the values that hypothesis draws, and return whether it has failed."""
-        if self.smallest_failure is not None:
+        is_shrinking = self.smallest_failure is not None
+        if is_shrinking:
             self.shrinks_left -= 1
         trial = Trial(self.student_class, self.rule, draw)
         arguments = {name: draw(pool) for name, pool in self.pools.items()}
-        error = _play_case(self.requirement, trial, arguments)
+        with breakpoints() if is_shrinking else nullcontext():
+            error = _play_case(self.requirement, trial, arguments)
 
         if error is None:
             if self.shrinks_left < 0 and not self._failure_has_trace():

@@ -33,10 +33,10 @@ from consensus_lab.kernel.failure import files_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.rounds import joined
+from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
-from consensus_lab.sim.printing import Printed
 
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.single_node import SingleNode
@@ -331,7 +331,7 @@ class Trial:
         cast, script = story
         with suppress(Refuted, OSError, BadInput):
             picker = Seeded(1)
-            with Printed(step=lambda: 0):  # swallows what the student's code prints during this replay
+            with unnoticed():
                 stage = begin(cast, picker)
                 with suppress(ScriptError):
                     perform(stage, script)

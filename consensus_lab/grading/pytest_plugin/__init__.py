@@ -7,6 +7,7 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 - `ledger` limits each test and records its points, in both kinds of run.
 - `logged_run` has the hooks for `grade`. They write the log from which `grading.grade` makes the report.
 - `plain_run` has the hooks for plain pytest, which give it the same verdict as `grade`.
+- `debugger` lets pytest's debugger stop in the student's rules.
 - `cli.pytest_summary` prints the end of a plain run, with the words of `grade`.
 """
 
@@ -30,6 +31,7 @@ from consensus_lab.grading.difference_from_library import taught
 from consensus_lab.grading.findings import omitted_runs, title
 from consensus_lab.grading.lessons import Lesson, lesson_of
 from consensus_lab.grading.pictures.failures import taught_in
+from consensus_lab.grading.pytest_plugin.debugger import DebuggerHooks
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
 from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
 from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
@@ -117,4 +119,5 @@ def pytest_configure(config: pytest.Config) -> None:
     else:
         plain_run = PlainRun(ledger)
         config.pluginmanager.register(plain_run)
+        config.pluginmanager.register(DebuggerHooks())
         config.pluginmanager.register(import_module(SUMMARY).PlainRunSummary(plain_run, config))

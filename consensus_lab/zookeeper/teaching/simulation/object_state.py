@@ -24,6 +24,8 @@ from collections.abc import Callable, Hashable
 from contextlib import nullcontext
 from typing import Any, Generic, NamedTuple, Protocol, TypeVar
 
+from consensus_lab.scenarios.breakpoints import breakpoints
+
 MessageT = TypeVar("MessageT")
 OutcomeT = TypeVar("OutcomeT")
 ViewT = TypeVar("ViewT")
@@ -145,7 +147,7 @@ class ObjectState:
         # A recipe's `print` calls must not appear a second time during the replay. While the simulator captures the
         # output, `sys.stdout` has the method `muted` for this; see sim/printing.py, which this layer may not import.
         muted = getattr(sys.stdout, "muted", nullcontext)
-        with muted():
+        with muted(), breakpoints():
             replayable = self._make()
             for entry in self.history():
                 replayable.tell(entry.received)  # lets it handle that message again

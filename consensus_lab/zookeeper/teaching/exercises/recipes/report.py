@@ -17,6 +17,7 @@ from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.lines import MARGIN, repeated
 from consensus_lab.presentation.comparison import Section
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.pickers import Seeded
@@ -70,7 +71,7 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
     replayed_cast = cast(client_count, recipe=game.recipe_class, caller=game.requirement.caller)
     replay = Replay(replayed_cast)
     # `Printed` files the recipe's output by the running step, and `rule_limit` stops an endless loop.
-    with Printed(lambda: len(replay.steps) + 1) as printed, rule_limit():
+    with Printed(lambda: len(replay.steps) + 1) as printed, rule_limit(), breakpoints():
         # If the last step has used up the time or the memory, we leave it out, because it would do so again.
         replay.play(game.run, with_last_step=not is_final(error))
     if not _is_repeatable(replay, game):
@@ -92,7 +93,8 @@ def refute(game: Game, rule: str, retell: Retell | None) -> NoReturn:
         plain_claim=_plain_claim(error, game.recipe_class),
     )
     if retell and steps:  # the caller has its own way to describe the run
-        finding = replace(finding, how="", sections=tuple(retell(game, replay)))
+        with breakpoints():
+            finding = replace(finding, how="", sections=tuple(retell(game, replay)))
     finding = replace(finding, printed=printed.text, grader=game.run.other)  # `other` is the grader's own client
     finding.refute(LostGame(game, finding.sections))  # raises the error; `grade --again` can repeat this game
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
+from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game, Move, is_ordinary_step
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
@@ -22,6 +23,7 @@ COST_OF_A_GAME = 5
 """Setting up a game counts as this many moves."""
 
 
+@breakpoints()
 def shrink(failing_game: Game) -> Game:
     """Return the smallest version of this game that could be found in which the recipe still fails."""
     shrinker = _Shrinker(failing_game)

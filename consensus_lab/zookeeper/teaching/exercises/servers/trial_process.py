@@ -104,6 +104,7 @@ def begin_trial() -> Path:
     no_limits()  # lifts the limits on memory and CPU time that this process has inherited from the grader
     choose_language()
     logging.disable()
+    os.environ["PYTHONBREAKPOINT"] = "0"  # Nobody could answer a debugger's prompt here, or in the servers.
     return Path(mkdtemp(prefix="ensemble-"))
 
 
