@@ -72,7 +72,7 @@ class PlainRunSummary:
                 self._run.notes.append(tr("Your progress was not saved: {not_kept}", not_kept=error))
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter, exitstatus: int) -> Iterator[None]:
         """pytest prints its lists at the `yield`, and our part follows them."""
         graded = [report for tested in self._lessons for report in tested.outcomes.values()]
         with _left_out_of_lists(terminalreporter, [] if self._shows_everything else graded):
@@ -81,7 +81,8 @@ class PlainRunSummary:
             return
         table = self._table()
         below_table = self._notes()
-        if self._lessons:
+        was_interrupted = exitstatus == pytest.ExitCode.INTERRUPTED  # Then the points of later tests are unknown.
+        if self._lessons and not was_interrupted:
             title = tr("points")
             extra_columns = columns(title) - len(title)  # pytest takes a Chinese character for one column.
             terminalreporter.write_sep("=", title, fullwidth=self._width - extra_columns)
