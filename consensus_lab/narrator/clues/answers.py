@@ -7,6 +7,7 @@ suspects.
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 
 from consensus_lab.kernel import Address, Decide
 from consensus_lab.kernel.python_errors import followed
@@ -52,6 +53,7 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
     objector_sending_steps = [number for number in sending_steps if run.actor(number) == objector]
 
     yield from _sent_without_deciding(run, source_step, answer.value)
+    yield from _told_otherwise(run, source_step, answer.value)
     if run.actor(source_step) == objector:
         # The objector itself has decided. It may have told others at once, while its record was still being written.
         has_empty_disk = not run.world_after(answer.announced_in).journal(objector)
@@ -63,7 +65,8 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
         if not has_consent or not is_caused_by_message:
             reason = "{suspect} decides {answer}, although {node} may be against it."
             yield Suspect(source_step, tr(reason, suspect=run.actor(source_step), **placeholders))
-        for number in _arrivals_of_differing_replies(run, source_step, objector_sending_steps):
+        differing_replies = _arrivals_of_differing_replies(run, source_step, objector_sending_steps)
+        for number in chain(differing_replies, _arrivals_of_refusals(run, source_step, objector_sending_steps)):
             yield Suspect(
                 number,
                 tr("{node}'s reply differs from the other replies, but {answer} follows anyway.", **placeholders),
@@ -79,6 +82,15 @@ def _blame_for_veto(run: Origins, answer: Announced, objector: Address) -> Suspe
     yield Suspect(last_help, tr(reason, node=run.actor(last_help), answer=placeholders["answer"]))
 
 
+def _told_otherwise(run: Origins, source_step: int, value: object) -> Suspects:
+    """Suspect the step in which an answer such as Commit arises, if its message is another answer, such as Abort."""
+    received = content_of(run.step(source_step).choice)
+    other_answers = [other.value for other in run.answers if other.value != value]
+    if source_step in run.sending_steps and received in other_answers:
+        reason = "It receives {other}, but decides {answer}."
+        yield Suspect(source_step, tr(reason, other=written(received, run.service), answer=written(value, run.service)))
+
+
 def _has_only_asked(run: Origins, objector_sending_steps: list[int], value: object) -> bool:
     """Whether the objector is a coordinator that has done nothing in these steps but ask for votes.
 
@@ -92,6 +104,13 @@ def _has_only_asked(run: Origins, objector_sending_steps: list[int], value: obje
 
 def _usual_deciders(run: Origins, value: object) -> set[Address]:
     """The nodes that decide this value without being told to, in a run without faults and timeouts."""
+    usual = _usual_run(run)
+    sources = [_source_of(usual, answer.decided_in, value) for answer in usual.answers if answer.value == value]
+    return {usual.actor(number) for number in sources}
+
+
+def _usual_run(run: Origins) -> Origins:
+    """A run of the same servers without faults and timeouts."""
     steps = []
     world = run.start
     for _ in range(MOST_USUAL_STEPS):
@@ -100,9 +119,7 @@ def _usual_deciders(run: Origins, value: object) -> set[Address]:
             break
         steps.append(world.step(move))
         world = steps[-1].world
-    usual = Origins(run.start, steps)
-    sources = [_source_of(usual, answer.decided_in, value) for answer in usual.answers if answer.value == value]
-    return {usual.actor(number) for number in sources}
+    return Origins(run.start, steps)
 
 
 def _arrivals_of_differing_replies(run: Origins, source_step: int, objector_sending_steps: list[int]) -> Iterator[int]:
@@ -117,6 +134,27 @@ def _arrivals_of_differing_replies(run: Origins, source_step: int, objector_send
     for number, reply in received.items():
         is_from_objector = run.sending_steps.get(number) in objector_sending_steps
         if is_from_objector and any(type(other) is type(reply) and other != reply for other in received.values()):
+            yield number
+
+
+def _arrivals_of_refusals(run: Origins, source_step: int, objector_sending_steps: list[int]) -> Iterator[int]:
+    """The steps in which the deciding node gets a reply from the objecting server that is of a class of its own.
+
+    For example, the objector answers a request with No, whereas other servers answer it with Yes. The failing run may
+    end before they do, so we look for their replies in a run without faults.
+    """
+    usual = _usual_run(run)
+    for number in run.causes_of(source_step):
+        sent_in = run.sending_steps.get(number, 0)
+        is_reply_of_objector = sent_in in objector_sending_steps and sent_in in run.sending_steps
+        if run.actor(number) != run.actor(source_step) or not is_reply_of_objector:
+            continue
+        request = content_of(run.step(sent_in).choice)
+        usual_replies = set()
+        for step in usual.steps:
+            if step.choice.actor != run.actor(sent_in) and content_of(step.choice) == request:
+                usual_replies |= {type(send.message) for send in sends(step)}
+        if usual_replies and type(content_of(run.step(number).choice)) not in usual_replies:
             yield number
 
 

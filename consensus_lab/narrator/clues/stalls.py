@@ -14,7 +14,7 @@ from consensus_lab.kernel import Address, Decide, Disconnected, Violation
 from consensus_lab.kernel.trace import NO_RULE
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects, as_symptoms
-from consensus_lab.narrator.events import content_of
+from consensus_lab.narrator.events import content_of, sends
 from consensus_lab.narrator.origins import Announced, Origins, log_index_of
 from consensus_lab.narrator.stuck import slow_timer, wait_of
 from consensus_lab.narrator.values import written
@@ -44,6 +44,7 @@ def _symptoms(run: Origins, waiting: Address) -> Suspects:
     yield from _entry_given_up(run, waiting)
     if run.world_after(end).undisturbed:  # Nothing was lost, so no server needs a timer to try anything again.
         yield from _dead_end(run)
+        yield from _kept_to_itself(run, waiting)
     else:
         yield from _no_timer_left(run, waiting)
     yield from _waits_too_long(run, waiting)
@@ -140,6 +141,21 @@ def _dead_end(run: Origins) -> Suspects:
     if run.world_after(len(run.steps)).quiet and not run.answers:
         for number in _steps_with_a_rule(run)[:1]:
             yield Suspect(number, tr("No message was lost, but no rule runs after this step."))
+
+
+def _kept_to_itself(run: Origins, waiting: Address) -> Suspects:
+    """Suspect the first decision of a run that falls silent, if nobody who has decided ever tells a waiting server."""
+    if not run.world_after(len(run.steps)).quiet or not run.answers or waiting not in run.servers:
+        return
+    for answer in run.answers:
+        decider = run.actor(answer.decided_in)
+        own_steps = [number for number in run.numbers[answer.decided_in - 1 :] if run.actor(number) == decider]
+        if any(send.to == waiting for number in own_steps for send in sends(run.step(number))):
+            return
+    first = min(run.answers, key=lambda answer: answer.decided_in)
+    if run.actor(first.decided_in) != waiting:
+        reason = "It decides {answer}, but sends nothing to {node}, then or later."
+        yield Suspect(first.decided_in, tr(reason, answer=written(first.value, run.service), node=waiting))
 
 
 def _no_timer_left(run: Origins, waiting: Address) -> Suspects:
