@@ -45,7 +45,20 @@ def fitted_failure(result: Result, width: int, height: int) -> list[str]:
         if len(rows) <= height:
             return rows
     path_rows = _first_that_fits(_forms_of_path(picture, width), height)
-    return [*_fitted_details(details, width, height - len(path_rows)), *path_rows]
+    if not path_rows:
+        return _fitted_details(details, width, height)
+    return [*_first_details(details, width, height - len(path_rows)), *path_rows]
+
+
+def _first_details(details: list[str], width: int, height: int) -> list[str]:
+    """As many whole lines as fit. In the few rows beside the code, most of a cut sentence would be missing."""
+    rows: list[str] = []
+    for line in indented(details):
+        longer = [*rows, *rows_of([line], width)]
+        if len(longer) > height:
+            return [*rows, omission_row()] if 0 < len(rows) < height else rows
+        rows = longer
+    return rows
 
 
 def _fitted_details(details: list[str], width: int, height: int) -> list[str]:

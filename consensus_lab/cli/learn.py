@@ -451,7 +451,7 @@ def hint(lesson: str, named: str, every: bool) -> None:
     part = "" if every else part_for_hints(book, exercise)
     all_hints = book.lesson.hints(exercise, part)
     shown_hints = all_hints if every else book.hint(exercise, part)  # `hint` reveals one more with each call.
-    click.secho(f"{exercise.number} {exercise.name}: {exercise.question}", bold=True)
+    print_lines(click.style(f"{exercise.number} {exercise.name}: {exercise.question}", bold=True))
     for text in shown_hints:
         print_lines("", *paragraphs(text))
 

@@ -71,13 +71,25 @@ class ShownFailure:
     # -- the last lines ------------------------------------------------------------------------------------------------
 
     def progress_lines(self) -> list[str]:
-        """Say if the student may have done enough in spite of this failure."""
+        """Say if the student has reached a goal in spite of this failure."""
+        if self.book.lesson.is_project:
+            return self._lines_on_previous_stage()
         if self._follows_main_steps:
             lines = main_steps_lines(self.book, self.whole_exercises)
             return [*lines, _way_to_hand_in(self.book)] if self.is_only_an_offer else lines
         if self.result.written or has_passed_main_steps(self.book, self.whole_exercises):
             return []
         return main_steps_lines(self.book, self.whole_exercises)
+
+    def _lines_on_previous_stage(self) -> list[str]:
+        """Passing a stage brings up a failure of the next one at once, which would look like a setback."""
+        if self._number < 2:
+            return []
+        previous = self.book.lesson.exercise(self._number - 1)
+        if previous.name not in self.whole_exercises.passed:
+            return []
+        sentence = "Stage {previous} has passed. This failure belongs to stage {number}."
+        return [click.style(tr(sentence, previous=previous.number, number=self._number), fg="green")]
 
     def way_to_see(self) -> list[str]:
         return [line.strip() for line in way_to_see(self.report, self.result)] if self.result.written else []

@@ -1,5 +1,7 @@
 """However low the window is, a failure keeps the lines of the student's code."""
 
+from dataclasses import replace
+
 import click
 import pytest
 
@@ -47,6 +49,14 @@ def test_a_high_window_gets_all_that_grade_shows(picture):
 def test_a_projects_lines_stay_marked_as_a_guess_at_the_cost_of_their_values():
     text = text_of(fitted_failure(failed_with(OF_A_PROJECT), WIDTH, 12))
     assert ("Most likely at fault" in text, "condition true" in text, "self.votes" in text) == (True, True, False)
+
+
+def test_beside_the_lines_that_ran_no_sentence_is_cut_in_the_middle():
+    result = failed_with(OF_A_LESSON)
+    result = replace(result, parts=result.parts._replace(case="It fails " + "and fails " * 20 + "at last."))
+    for height in range(30):
+        text = text_of(fitted_failure(result, WIDTH, height))
+        assert ("It fails" in text) == ("last." in text), height
 
 
 def test_a_run_that_is_cut_off_says_so():

@@ -129,6 +129,13 @@ def test_a_lesson_of_several_units_names_those_that_have_passed():
         assert "have passed for tree, but not for tree-server." in text_of(lines)
 
 
+@pytest.mark.parametrize(("passed", "first_line"), [((), "For a hint"), ((1,), "Stage 1 has passed.")])
+def test_a_projects_failure_says_that_the_stage_before_it_has_passed(passed, first_line):
+    book = copy_of("20_commit")
+    shown = failure_to_show([as_pytest_sees(book, graded(book, passed, wrong=range(1, 7)))])
+    assert text_of(shown.advice(is_abridged=False)).startswith(first_line)
+
+
 def test_among_several_lessons_the_path_comes_before_side_trips_and_further_exercises():
     ping, commit, paxos = map(copy_of, ("ping", "two-phase-commit", "paxos"))
     reports = [(ping, graded(ping)), (commit, graded(commit, passed=(1, 2, 3, 4))), (paxos, graded(paxos))]

@@ -58,6 +58,7 @@ def test_only_a_real_call_stops_and_only_the_user_ends_the_run(tmp_path):
         assert process.wait(PATIENCE) == pytest.ExitCode.INTERRUPTED
         assert b"Quitting debugger" in after
         assert b"1 failed" in after
+        assert b"in all" not in after, "the points of the other tests are unknown"
     finally:
         process.kill()
         process.wait()

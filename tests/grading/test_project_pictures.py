@@ -19,6 +19,7 @@ from consensus_lab.grading.pictures.servers import ServerRows
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.grading.projects.runs import refute_exception, survives, survives_script
 from consensus_lab.grading.reports import Result
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast, Process, Start, upon
 from consensus_lab.narrator.origins import Origins
 from consensus_lab.presentation.comparison import comparison_from_json
@@ -171,7 +172,8 @@ def test_the_sections_survive_json_and_stay_inside_their_svg(width):
 def test_a_stage_ticks_its_passed_tests_and_shows_the_first_failure():
     passed = replace(FAILED, status="pass", message="")
     results = (passed, replace(FAILED, number="2.2"), replace(FAILED, number="2.10"))
-    lines = exercise_lines(2, results, show_all=False, at_length=True, is_stage=True)
+    project = Workbook.as_installed(find_lesson("20_commit"))
+    lines = exercise_lines(project, results, show_all=False, at_length=True)
     _, tick, failure, _, others = (click.unstyle(line).strip() for line in lines)
     assert (tick, failure) == ("✓ 2.1 It decides", "2.2 It decides")
     assert others.startswith("Also failing: 2.10.")
