@@ -23,8 +23,8 @@ NEVER_IN_A_BROWSER = {
 }
 """The imports inside of functions that a browser never reaches, each with its importer."""
 SIZES_IN_0_5 = {"simulator": 1_232_000, "grader": 547_000, "simulator-zh": 278_000}
-MOST_GROWTH = 1.18
-"""Version 0.5.0 had one subject fewer, fewer words for the board, and none of the failing stories that the steps play.
+MOST_GROWTH = 1.5
+"""This is to catch an accident, such as a package that goes into the wrong archive, and not the growth of a release.
 
 The browser tests limit the whole first visit as well.
 """
