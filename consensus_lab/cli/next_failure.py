@@ -169,19 +169,25 @@ def _next_failure_in(tested: TestedLesson) -> ShownFailure | None:
     whole_exercises = tested.on_whole_exercises()
     if book is None or report is None or whole_exercises is None:
         return None
-    reported = {test for test, outcome in tested.outcomes.items() if outcome.failed}
     for name in pending_exercises(book, report):
         results = report.exercises[name]
-        failed = tuple(result for result in results if result.id in reported)
+        failed = tuple(result for result in results if _counts_as_failed(result, tested))
         if failed:
             return ShownFailure(book, report, first_failure(book, failed), whole_exercises)
         # An extra exercise does not make pytest fail. It is still shown if it is written, or if its unit needs it.
         # Nobody can tell whether a project's extra stage is written, because all stages test the same file.
         extra = first_failure(book, results)
-        is_open_extra = extra.extra and extra.status == "fail" and extra.id in tested.outcomes
+        is_open_extra = extra.extra and extra.status == "fail"
         if is_open_extra and not book.lesson.is_project and (extra.written or name in main_exercises(book.lesson)):
             return ShownFailure(book, report, extra, whole_exercises)
     return None
+
+
+def _counts_as_failed(result: Result, tested: TestedLesson) -> bool:
+    """After a stop by -x, pytest is not told of the later tests, although the grader has judged them."""
+    if result.id in tested.outcomes:
+        return tested.outcomes[result.id].failed
+    return result.status in ("fail", "error") and not result.is_optional
 
 
 def _place_of(book: Workbook, class_name: str, method: str) -> str:

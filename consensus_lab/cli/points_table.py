@@ -56,7 +56,8 @@ class PointsTable:
         if extra > 0:
             row = tr("{points}, and {extra:g} extra", points=row, extra=extra)
         in_main_steps = _tests_of_main_steps(lessons[0]) if len(lessons) == 1 else []
-        if in_main_steps and in_main_steps != required:
+        have_all_run = all(test["id"] in self._earned for test in in_main_steps)  # pytest may have stopped early.
+        if in_main_steps and in_main_steps != required and have_all_run:
             words = "{points} ({earned:g} of {worth:g} in the main steps)"
             row = tr(words, points=row, earned=self._earned_by(in_main_steps), worth=_worth_of(in_main_steps))
         return row

@@ -16,6 +16,7 @@ from consensus_lab.grading.workbook import Workbook, start
 from tests.shipped_lessons import copy_lessons
 
 PAXOS_MAIN = (2, 3, 4, 5, 6)
+EARNS_NOTHING = {"ForeseeingAcceptor": 0, "PromisingAcceptor": 0}
 
 
 @pytest.fixture(autouse=True)
@@ -174,7 +175,7 @@ def test_the_table_marks_its_rows_as_grade_does_and_accounts_for_every_point():
 
 def test_some_of_the_main_steps_get_no_total_of_the_main_steps():
     book = copy_of("paxos")
-    table = PointsTable({"folder": as_pytest_sees(book, graded(book, only=(1, 2)))}, {})
+    table = PointsTable({"folder": as_pytest_sees(book, graded(book, only=(1, 2)))}, EARNS_NOTHING)
     assert table.total().endswith("in all")
 
 
@@ -185,3 +186,13 @@ def test_learn_never_starts_a_copy_inside_the_folder_lessons(monkeypatch, tmp_pa
     monkeypatch.chdir("lessons/00_ping")
     started = learn.ask_to_start(Workbook(find_lesson("ping"), Path("exercise.py")))
     assert started.exercise == tmp_path / "home/consensus-lab/00_ping/exercise.py"
+
+
+def test_a_run_that_stops_at_its_first_failure_follows_the_steps_and_claims_no_points_for_them():
+    """With -x, pytest hears only of exercise 1, although the grader has judged them all."""
+    book = copy_of("paxos")
+    tested = as_pytest_sees(book, graded(book, passed=(4,), wrong=(2,)))
+    first_test = next(iter(tested.outcomes))
+    tested.outcomes = {first_test: tested.outcomes[first_test]}
+    assert failure_to_show([tested]).result.number == "2.1"
+    assert PointsTable({"folder": tested}, {first_test: 0}).total().endswith("in all")
