@@ -10,13 +10,13 @@ steps of the recorded run. The two orders can differ, because `board.rounds` may
 from __future__ import annotations
 
 import copy
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cache, partial
 from typing import NamedTuple
 
 from consensus_lab.board import scenes
-from consensus_lab.board.branch_rounds import LONGEST, BranchRound
+from consensus_lab.board.branch_rounds import LONGEST, BranchRound, is_fault
 from consensus_lab.board.changes import (
     rows_with_saved_boxes,
     with_changes,
@@ -25,7 +25,9 @@ from consensus_lab.board.changes import (
 )
 from consensus_lab.board.focus import Occasion, focused
 from consensus_lab.board.focus.reactions import thought_of_decision, with_reaction
+from consensus_lab.board.following import Following, StoryStep, Stretch
 from consensus_lab.board.groups import with_events_in_groups
+from consensus_lab.board.next_timer import next_timer
 from consensus_lab.board.rounds import LATE, Sorter
 from consensus_lab.board.scenes.alarm import alarm_of
 from consensus_lab.board.scenes.arrows import (
@@ -43,28 +45,41 @@ from consensus_lab.board.scenes.arrows import (
 from consensus_lab.board.scenes.clients import with_named_client
 from consensus_lab.board.scenes.folds import last_answers, last_wave, losses_after, questions_before, requests_beside
 from consensus_lab.board.slide import Arrow, Frame, NodeEvent, Scene, Slide
+from consensus_lab.board.story_narration import StoryNarration as StoryNarration
 from consensus_lab.board.style import Style, elected_leaders, style_of
 from consensus_lab.board.topics import ALL_TOPICS, CLIENTS, SIDES, Topics, changed_topics
 from consensus_lab.board.variants import is_called_broken, variant_of
-from consensus_lab.kernel import Address, Disconnected, View
+from consensus_lab.kernel import Address, Disconnected
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.display import message_text
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.narrator.events import content_of, is_heartbeat
-from consensus_lab.narrator.rounds import Caption, Round, caption, duration, idle_caption, joined
+from consensus_lab.narrator.rounds import Caption, Round, caption, idle_caption, joined
 from consensus_lab.narrator.stuck import named_in, why_no_service, why_stuck
-from consensus_lab.presentation.facts import Event, Names, called
 from consensus_lab.presentation.picture import Board, Grid, Standing, Thought
 from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import AS_A_BRANCH, NO_MESSAGE, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 from consensus_lab.scenarios.user_files import suggest
-from consensus_lab.sim import Deliver, Fire, Impossible, Partition, Pick, Reset, RuleFailed, Sync, World, WorldStep
+from consensus_lab.sim import (
+    Deliver,
+    Drop,
+    Fire,
+    Impossible,
+    Partition,
+    Pick,
+    Reset,
+    RuleFailed,
+    Submit,
+    Sync,
+    World,
+    WorldStep,
+)
+from consensus_lab.sim.faults import Heal, HealAll, Recover, Resume
 from consensus_lab.sim.machine import Armed
-from consensus_lab.sim.moves import Recorded, Skipped
-from consensus_lab.sim.pickers import Picker, Seeded
+from consensus_lab.sim.moves import Recorded, Skipped, StartHeartbeats
+from consensus_lab.sim.pickers import Seeded
 
 WHOLE = 100
 """A run of up to this many rounds is laid out as a whole, so that nothing jumps between its slides."""
@@ -74,90 +89,6 @@ RECENT = 3
 """In a run beyond these limits, a slide is laid out together with this many rounds before it."""
 ROUND_NAMES = {"timer": "timeout", "request": "request", "": "later", "idle": "time passes"}
 """The labels in the row of rounds below a slide, by the kind of event with which a round begins (its `opener`)."""
-
-
-class StoryNarration(NamedTuple):
-    """What the author of a story adds to its steps: captions, questions for the audience (polls), and folds.
-
-    A fold says how steps are grouped into slides. Captions, polls and folds are keyed by the number of steps before
-    them.
-    """
-
-    title: str = ""
-    captions: Mapping[int, list[str]] = {}
-    polls: Mapping[int, Poll] = {}
-    folds: Mapping[int, Fold] = {}
-    board: str = ""  # the name of one of the protocol's boards; the first by default
-    highlighted: int | None = None  # the number of steps up to the picture that the author has chosen for print
-    boards: Mapping[str, Callable[[View], Board]] = {}  # if given, these replace the protocol's boards
-    sound: Sequence[WorldStep] = ()  # the story's steps before its first violation; we need not check them again
-    picker: Picker | None = None  # its seed, latencies and clocks also apply after the viewer leaves the script
-    splits: Sequence[scenes.Split] = ()  # the partitions of real servers; the list grows while they run
-    say: Callable[[Event], str | None] | None = None  # if given, this replaces the protocol's `say`
-    # The topics that the story introduces, by the number of steps up to the first picture that shows them. If there are
-    # none, the pictures show what those of a free board do.
-    topics: Mapping[int, frozenset[str]] = {}
-    variant: str = ""  # if given, this replaces what the protocol's descriptor says about the cast's variant
-    goals: Sequence[tuple[Address, str]] = ()  # some nodes, each with what it is trying to achieve
-    own_steps_from: int | None = None  # the number of steps before the viewer's own; None if the viewer has taken none
-    branches_add_topics: bool = True  # whether a branch also shows the topics that change in it
-    is_live: bool = False  # whether real servers are still adding steps
-    is_checked: Callable[[], bool] | None = None  # whether their follower has checked all steps, and found no violation
-    asides: tuple[type, ...] = ()  # the classes of messages that give way to all others in their round
-    hidden_topics: Mapping[int, frozenset[str]] = {}  # those that the story puts away again, keyed like `topics`
-    thoughts: Mapping[int, Thought] = {}  # those that the author states, by the number of steps before them
-    step_count: int = 0  # the length of the story's own run
-    shows_harm: bool = False  # whether that run violates an invariant
-    is_replay: bool = False  # whether other rules have left the script, so that no viewer chooses the later steps
-
-    def up_to(self, shared: int | None, left: int | None = None) -> StoryNarration:
-        """The part of the narration that still applies if the viewer leaves the story after its first `shared` steps.
-
-        If `shared` is None, the viewer has not left the story. After those steps, the new run may first repeat a few
-        later steps of the story (see `Deck.path_to`). `left` is then the number of steps before the viewer's own.
-
-        Every run that leaves its script comes through here, so this is the place to drop anything that an author says.
-        """
-        if shared is None:
-            return self
-        captions = {cursor: lines for cursor, lines in self.captions.items() if cursor <= shared}
-        polls = {cursor: poll for cursor, poll in self.polls.items() if cursor < shared}
-        thoughts = {cursor: thought for cursor, thought in self.thoughts.items() if cursor <= shared}
-        folds = self._folds_before(shared)
-        folds[shared] = Fold()  # this ends any fold of the story
-        first_own_step = max(shared, left or 0)
-        folds[first_own_step] = Fold(detail=AS_A_BRANCH)  # the viewer's own steps are grouped as on any branch
-        # The later entries stay without their topics, because a story with no entry at all would show every topic.
-        topics = {cursor: names if cursor <= shared else frozenset() for cursor, names in self.topics.items()}
-        shortened = self._replace(captions=captions, polls=polls, thoughts=thoughts, folds=folds, topics=topics)
-        return shortened._replace(highlighted=None, splits=(), own_steps_from=first_own_step, is_checked=None)
-
-    def for_other_rules(self, shared: int, title: str) -> StoryNarration:
-        """The part that applies to a replay on other rules, whose first `shared` steps have the story's effects.
-
-        Only the finished folds keep their words, which say what has happened. All else that the author says may be
-        about the story's own rule, and so could be false even during those steps.
-        """
-        kept = self.up_to(shared)
-        # A caption or a question also ends the fold before it, which must not swallow the later steps.
-        ends = {
-            self._end_of_fold(start): Fold(detail=fold.detail) for start, fold in kept.folds.items() if fold.sentence
-        }
-        silent = kept._replace(title=title, captions={}, polls={}, thoughts={}, variant="", shows_harm=False)
-        return silent._replace(folds={**ends, **kept.folds}, sound=(), topics=self.topics, is_replay=True)
-
-    def _folds_before(self, shared: int) -> dict[int, Fold]:
-        """The folds within the first `shared` steps. One that is cut short loses its sentence."""
-        folds = {}
-        for start, fold in self.folds.items():
-            if start < shared:
-                is_finished = self._end_of_fold(start) <= shared
-                folds[start] = fold if is_finished else Fold(detail=fold.detail)
-        return folds
-
-    def _end_of_fold(self, start: int) -> int:
-        boundaries = (*self.folds, *self.captions, *self.polls, self.highlighted or 0)
-        return min((cursor for cursor in boundaries if cursor > start), default=self.step_count)
 
 
 class _RoundEnd(NamedTuple):
@@ -198,6 +129,10 @@ class Deck:
         has_leftovers = telling.step_count > 0 and not telling.is_replay
         lingering = partial(_lingering_classes, self._style, self.board) if has_leftovers else None
         self._sorter = Sorter(self._style.phase, is_live=telling.is_live, lingering=lingering)
+        self.folds = telling.folds_with_ends()  # the author's, and those of the rounds that a branch has repeated
+        self._following: dict[int, Following] = {}  # what a branch has left to repeat, by the cursor
+        self._repeated: set[int] = set()  # the numbers of the steps that it has repeated
+        self._whole_rounds: set[int] = set()  # the numbers of the first steps of the rounds that it has repeated
         self._round_of_step: dict[int, int] = {}
         self._ends = [_RoundEnd(steps=0, cursor=0)]  # one for each round
         self._names = [tr("start")]  # one for each round
@@ -237,18 +172,79 @@ class Deck:
             for details in (False, True):
                 self._scenes.pop((self.last, details), None)
             self._frames.clear()
-        for step in steps:
+        fork = self.telling.own_steps_from
+        shared_count = len(steps) if fork is None else max(fork - len(self.steps), 0)
+        for step in steps[:shared_count]:
+            self._add_step(step)
+        self._note_repeated_rounds(steps[shared_count:])
+        for step in steps[shared_count:]:
             self._add_step(step)
         first_new_round = len(self._ends)
         for at in range(first_new_round, len(self.rounds)):
             self._index_round(at)
 
+    @property
+    def following(self) -> Following | None:
+        """What this run has left to repeat of its story. None if it has no story to follow."""
+        cursor = len(self.steps)
+        if cursor not in self._following:
+            following = self.telling.following(self.start, self.steps)
+            if following is None:
+                return None
+            self._following[cursor] = following
+        return self._following[cursor]
+
+    def _note_repeated_rounds(self, steps: Sequence[WorldStep]) -> None:
+        """Find the story's rounds among the next steps of a branch, so that they are shown as the story shows them."""
+        following = self.following if steps else None
+        if following is None:
+            return
+        cursor = len(self.steps)
+        for part in following.parts_of(steps):
+            end = cursor + len(part.steps)
+            if part.fold is not None:
+                self.folds[cursor] = part.fold
+                self.folds[end] = Fold(detail=AS_A_BRANCH)  # unless another of the story's rounds follows
+                self._whole_rounds.add(cursor)
+            if part.is_repeated:
+                self._repeated.update(range(cursor, end))
+            self._following[end] = part.then
+            cursor = end
+
+    def stretches(self) -> Iterator[Stretch]:
+        """Divide a story for its branches, by cutting its rounds before each timeout, request and fault."""
+        for at, round_ in enumerate(self.rounds[1:], start=1):
+            first = round_.numbers[0]
+            detail = AS_A_BRANCH if round_.on_branch else self.telling.detail_at(first)  # it may be a saved branch
+            fold = self.folds[first] if round_.sentence else Fold(detail=detail)
+            start = partial(self.world, at - 1)
+            steps: list[StoryStep] = []
+            for number in round_.numbers:
+                step = self.steps[number]
+                if steps and not isinstance(step.choice, Deliver | Drop | Sync):
+                    yield Stretch(tuple(steps), start, at, fold)
+                    start = partial(self._recorded_world, number)  # the rounds move no step across such an event
+                    steps = []
+                steps.append(StoryStep(number, self._recorded_world(number), step))
+            yield Stretch(tuple(steps), start, at, fold)
+
+    def _is_repeated(self, at: int) -> bool:
+        """Whether this round of a branch has a step that it repeats from its story."""
+        return not self._repeated.isdisjoint(self.rounds[at].numbers)
+
+    def _story_goes_on(self, at: int) -> bool:
+        """Whether a branch would repeat more of its story after this round, so that the picker predicts nothing."""
+        cursor = self.cursor_of(at)
+        if cursor in self._following:
+            return bool(self._following[cursor].picks)
+        return cursor in self._repeated
+
     def _add_step(self, step: WorldStep) -> None:
         step_number = len(self.steps)
         telling = self.telling
         # We end the round before each caption, question or fold, so that the author's words get the right picture.
-        if step_number in telling.folds or step_number in telling.captions or step_number in telling.polls:
-            self._sorter.cut(telling.folds.get(step_number))
+        if step_number in self.folds or step_number in telling.captions or step_number in telling.polls:
+            self._sorter.cut(self.folds.get(step_number), is_one_round=step_number in self._whole_rounds)
         elif step_number == telling.highlighted or self._borders_on_burst(step):
             self._sorter.cut()
 
@@ -268,6 +264,8 @@ class Deck:
     def _index_round(self, at: int) -> None:
         """Record the end, the name and the steps of a round that is complete."""
         round_ = self.rounds[at]
+        if self._is_repeated(at):
+            round_.on_branch = True  # it is sorted like a story's round, but nobody narrates it
         previous = self._ends[-1]
         steps = previous.steps + len(round_.numbers)
         cursor = max(previous.cursor, round_.numbers[-1] + 1)
@@ -472,9 +470,9 @@ class Deck:
         if at == 0:
             return None
         reason = self._style.reason_for_decision
-        return thought_of_decision(reason, self._steps_with_worlds(at), self.world(at - 1), self.world(at))
+        return thought_of_decision(reason, self.steps_with_worlds(at), self.world(at - 1), self.world(at))
 
-    def _steps_with_worlds(self, at: int) -> list[tuple[World, WorldStep]]:
+    def steps_with_worlds(self, at: int) -> list[tuple[World, WorldStep]]:
         """Each step of a round, with the recorded world before it."""
         return [(self._recorded_world(number), self.steps[number]) for number in self.rounds[at].numbers]
 
@@ -552,7 +550,7 @@ class Deck:
             scene = replace(scene, resets=self._resets(at), crashed_leaders=self._crashed_leaders(at))
             scene = with_events_in_groups(scene, self.world(at - 1), world, self._steps_of(self.rounds[at]))
         if at and not main_thought:
-            scene = with_reaction(scene, self._steps_with_worlds(at), self.world(at - 1), world)
+            scene = with_reaction(scene, self.steps_with_worlds(at), self.world(at - 1), world)
         if scene.verdicts and (shows_real_servers(world) or self._verdicts_give_answer_away(cursor)):
             scene = replace(scene, verdicts=())  # real servers may have members of which their recording says nothing
         if scene.sides:  # the network is partitioned
@@ -695,7 +693,7 @@ class Deck:
         # A message gets no arrow if a newer one of its class has arrived before it on the same link.
         shown_steps = list(not_overtaken(steps_with_worlds))
         if round_.opener == "fold":  # the story's author has merged many steps into this round
-            kind = self.telling.folds.get(round_.numbers[0], Fold()).drawn
+            kind = self.folds.get(round_.numbers[0], Fold()).drawn
             if kind == NO_MESSAGE:
                 return ()
             message_classes = {type(content_of(step.choice)) for step in shown_steps}
@@ -759,7 +757,12 @@ class Deck:
         """Describe the timer that runs out next after the round `at`. Empty within a story, whose script chooses the
         timeouts.
         """
-        return next_timer(self.world(at), self.picker) if self.rounds[at].on_branch else ""
+        if not self.rounds[at].on_branch or self._story_goes_on(at):
+            return ""
+        world = self.world(at)
+        if world.cast.heartbeats and self.cursor_of(at) in self._following:
+            world = world.take(StartHeartbeats(), world.now)  # the next round begins with that
+        return next_timer(world, self.picker)
 
     def stuck(self, at: int, sides: Sequence[Sequence[Address]] = ()) -> str:
         """Why the run makes no progress after this round. Empty if there is nothing to say."""
@@ -772,7 +775,7 @@ class Deck:
         if not round_.on_branch and not is_end_of_story:
             return ""
         idle_steps = self._steps_of(round_) if round_.opener == "idle" else []
-        is_over = not world.cast.heartbeats and self.picker.pick(world) is None
+        is_over = not world.cast.heartbeats and self.picker.pick(world) is None and not self._story_goes_on(at)
         return joined(why_stuck(world, idle_steps, is_over=is_over))
 
     def _board(self, at: int) -> Board:
@@ -822,14 +825,35 @@ class Deck:
             words = idle_caption(before, self._steps_of(round_))
         else:
             words = caption(self.told(at), self.steps, before, after, self._style.wording, self._style.says)
-        # After the viewer has left a story's script, the cast may still submit one of the story's requests. We say so,
-        # because the viewer has not made that request.
-        submits_prepared_request = len(after.requests) < len(before.requests)
-        scripted_steps = self.telling.sound
-        began_as_story = bool(scripted_steps)  # a free board has no script
-        if round_.on_branch and began_as_story and submits_prepared_request:
+        # The viewer must not take what the story does for a consequence of their own fault.
+        remark = self._remark_on_repeated_fault(at)
+        if remark:
+            return Caption(joined([words.sentence, remark]), joined([words.headline, remark]))
+        if self._submits_request_of_story(at):
             return words._replace(sentence=joined([words.sentence, tr("This request is part of the story.")]))
         return words
+
+    def _remark_on_repeated_fault(self, at: int) -> str:
+        repeated = [number for number in self.rounds[at].numbers if number in self._repeated]
+        steps = [(self._recorded_world(number), self.steps[number]) for number in repeated]
+        faults = [step.choice for before, step in steps if is_fault(before, step.choice)]
+        if not faults:
+            return ""
+        if all(isinstance(fault, Recover | Resume | Heal | HealAll) for fault in faults):
+            return tr("This repair is part of the story.")
+        if all(isinstance(fault, Drop) for fault in faults):
+            return tr("This loss is part of the story.")
+        return tr("This fault is part of the story.")
+
+    def _submits_request_of_story(self, at: int) -> bool:
+        """Whether a round on a branch has a request that the viewer has not made."""
+        round_ = self.rounds[at]
+        began_as_story = bool(self.telling.sound)  # a free board has no script
+        if not round_.on_branch or not began_as_story or round_.opener == "fold":
+            return False
+        if self._is_repeated(at):
+            return any(isinstance(step.choice, Submit) for step in self._steps_of(round_))
+        return len(self.world(at).requests) < len(self.world(at - 1).requests)  # the cast has prepared it
 
     def narration(self, at: int) -> str:
         """What the story says at the end of a round."""
@@ -872,7 +896,7 @@ def story_narration_of(performance: Performance) -> StoryNarration:
         raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
     # A violation in the initial state has the index -1.
     first_violation = min((index for index, _ in performance.violations), default=len(performance.trace))
-    return StoryNarration(
+    narration = StoryNarration(
         title=story.title,
         captions=performance.captions,
         polls=performance.polls,
@@ -888,6 +912,11 @@ def story_narration_of(performance: Performance) -> StoryNarration:
         thoughts=performance.thoughts,
         step_count=len(performance.trace),
         shows_harm=bool(performance.violations),
+    )
+    if not performance.trace:  # a free board
+        return narration
+    return narration._replace(
+        stretches=cache(lambda: list(Deck(performance.start, performance.trace, narration).stretches()))
     )
 
 
@@ -948,46 +977,3 @@ def _name_of_round(round_: Round, steps: Sequence[WorldStep]) -> str:
     # This round collects messages that arrive late. If all have the same class, it is named after that.
     message_names = {type(content_of(steps[number].choice)).__name__ for number in round_.shown}
     return message_names.pop() if len(message_names) == 1 else translated(LATE)
-
-
-# -- the timer that runs out next on a branch --------------------------------------------------------------------------
-
-MOST_NAMED = 3
-"""If a timer runs out at more nodes than this, the sentence names the first ones and counts the others."""
-
-
-def next_timer(world: World, picker: Seeded) -> str:
-    """Describe the timer that runs out first, if the nodes wait for nothing else. Empty if no timer is running.
-
-    While a message or a write is on its way, the timer rarely concerns the next round, and would only distract.
-    """
-    agenda = picker.agenda(world)
-    fires = [(due, choice) for due, choice in agenda if isinstance(choice, Fire)]
-    if len(fires) < len(agenda):
-        return ""
-    timers = [(due, fire) for due, fire in fires if _timer_text(fire, world)]  # one without a text will do nothing
-    if not timers:
-        return ""
-    first_due, first = timers[0]
-    time_left = duration(first_due - world.now)
-    # The same timer may run out at several nodes at what reads as the same time.
-    nodes = [fire.node for due, fire in timers if fire.timer == first.timer and duration(due - world.now) == time_left]
-    who = Names(map(called, sorted(nodes)))  # `called` adds an article where needed, as in "the coordinator"
-    if len(who) > MOST_NAMED:
-        named = who[: MOST_NAMED - 1]
-        who = Names([*named, tr("{count} others", count=len(who) - len(named))])
-    what = _timer_text(first, world)
-    if first_due <= world.now:
-        return tr("{what} at {who}, due now", what=what, who=who)
-    return tr("{what} at {who}, in {time}", what=what, who=who, time=time_left)
-
-
-def _timer_text(fire: Fire, world: World) -> str:
-    """The words for a running timer. They are its name, unless its class has the optional method `on_clock`.
-
-    That method gets the timer's process. It returns an empty text for a timer that still runs but will do nothing.
-    """
-    on_clock = getattr(fire.timer, "on_clock", None)
-    if on_clock:
-        return str(on_clock(world.processes[fire.node]))
-    return message_text(fire.timer)

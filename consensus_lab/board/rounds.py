@@ -76,6 +76,7 @@ class Sorter:
         self._fold = Fold()  # how the story's author wants the present steps to be grouped
         self._first_open_round = 1  # the first round that can still get steps; the earlier ones are closed
         self._steps_since_cut = 0
+        self._is_one_round = False
         self._last_round_of: dict[Address | None, int] = {}  # the round of each node's last step
         self._origins: dict[int, _Origin] = {}  # of the envelopes in flight, by their serial numbers
         self._last_sending_step: dict[Link, int] = {}  # the step that sent the message that a link delivered last
@@ -84,12 +85,13 @@ class Sorter:
         # On a live board, the messages that have made each node decide in each open round.
         self._deciding_messages: dict[tuple[Address, int], list[object]] = {}
 
-    def cut(self, fold: Fold | None = None) -> None:
+    def cut(self, fold: Fold | None = None, *, is_one_round: bool = False) -> None:
         """Close all rounds so far, so that later steps go into new ones.
 
         `fold` is the author's instruction for those steps: merge them into one round with one sentence, or show more
-        detail.
+        detail. With `is_one_round` they stay together, as those of a round that a branch repeats from its story.
         """
+        self._is_one_round = is_one_round
         self._first_open_round = len(self.rounds)
         self._steps_since_cut = 0
         self._deciding_messages.clear()
@@ -143,7 +145,7 @@ class Sorter:
 
     def note_leftovers(self, world: World) -> None:
         """If a branch begins in this world, classify the messages that were sent before the story's last round."""
-        if self._lingering is None or self.rounds[-1].on_branch:
+        if self._lingering is None or isinstance(self.rounds[-1], BranchRound):
             return
         hidden_classes = self._lingering(world)
         lingering = set()
@@ -308,6 +310,8 @@ class Sorter:
         """Begin a new last round, and return its number. An open round with only hidden steps is reused for it."""
         has_shown_steps = bool(self.rounds[-1].opener)  # it is empty while all steps of the round are hidden
         is_closed = len(self.rounds) <= self._first_open_round
+        if self._is_one_round and has_shown_steps and not is_closed:
+            return len(self.rounds) - 1
         if has_shown_steps or is_closed:
             self.rounds.append(Round())
         round_ = self.rounds[-1]

@@ -197,7 +197,7 @@ BOARD_GROUPS: Groups = {
         Key("P", "menu('splits')", "P", "partition the network"),
         Key("h,H", "heal", "h", "heal the network"),
         Key("t", "menu('timers')", "t", "fire a timer"),
-        Key("escape", "story", "esc", "return to the story at the round where you left it"),
+        Key("escape", "story", "esc", "return to the story; on a free board, take back the latest fault"),
     ),
     "Look": (
         Key("l", "diagram", "l", "switch to the sequence diagram, with a lane for each node, and back"),

@@ -8,6 +8,8 @@ from pathlib import Path
 
 from rich.text import Text
 
+from consensus_lab.board.deck import Deck
+from consensus_lab.board.saved_rounds import folds_to_save
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
@@ -63,7 +65,7 @@ def save_as_text(session: Session, branch: Branch | None = None) -> Path:
         branch.steps,
         narration.captions,
         path.parent,
-        folds=narration.folds,
+        folds=folds_to_save(Deck(branch.start, branch.steps, narration)),
         board=narration.board,
         variant=narration.variant,
         thoughts=narration.thoughts,

@@ -60,6 +60,37 @@ async def test_a_typed_value_is_chosen_and_q_saves_it_after_a_new_start():
 
 @pytest.mark.long
 @on_screen
+async def test_escape_takes_back_the_latest_fault_and_the_arrows_only_replay():
+    async with running(open_session("two-phase-commit"), SMALL, view="board") as (app, pilot):
+        await burst(app, pilot, "right", "right", "c", "3", "left", "right")
+        assert not app.rounds.world.machines["coordinator"].up
+        await burst(app, pilot, "right", "escape")
+        assert "Taken back: " in screen_text(app)
+        assert app.rounds.at == 2
+        await burst(app, pilot, "end")
+        assert len(app.rounds.world.decisions) == 3
+        assert app.rounds.world.machines["coordinator"].up
+
+
+def test_faults_are_taken_back_one_by_one_and_no_run_is_lost():
+    model = BoardModel(open_session("paxos"))
+    for node in ("a1", "a2"):
+        model.forward()
+        model.take(Crash(node))
+    with_both = model.session.branch
+    steps = list(with_both.steps)
+    model.back()  # The fault is then still to come.
+    for down in (["a1"], [], []):
+        model.take_back_fault()
+        end = model.deck.world(model.deck.last)
+        assert [node for node, machine in end.machines.items() if not machine.up] == down
+    assert model.session.notice == "This run has no fault to take back."
+    assert with_both in model.session.unsaved_branches
+    assert with_both.steps == steps
+
+
+@pytest.mark.long
+@on_screen
 async def test_a_typed_request_goes_to_the_leader_if_no_other_server_would_take_it():
     async with running(open_session("raft/normal"), SMALL, view="board") as (app, pilot):
         await burst(app, pilot, "t", "2", "end", "colon", *"write")

@@ -139,6 +139,9 @@ class BoardScreen(SheetScreen):
         elif self.app.walk is not None:
             self.to_run = 0
             self.app.show_steps(self.app.walk)
+        elif self.model.session.free:
+            self.to_run = 0
+            self.model.take_back_fault()
         else:
             self.model.session.notice = ""
             self.model.back_to_the_story()

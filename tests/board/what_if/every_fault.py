@@ -17,7 +17,7 @@ from collections import Counter
 from dataclasses import replace
 
 from consensus_lab.board.branch_rounds import CALM
-from consensus_lab.board.branches import leave_story, next_round, why_nothing
+from consensus_lab.board.branches import heartbeats_before, next_round, why_nothing
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
 from consensus_lab.kernel import CLIENT, Links
@@ -55,7 +55,8 @@ def branch_at(story, at):
 
 def inject(deck, choice):
     world, steps = deck.world(deck.last), []
-    for pick in (*leave_story(world), (read_choice(choice, world) if isinstance(choice, str) else choice,)):
+    choice = read_choice(choice, world) if isinstance(choice, str) else choice
+    for pick in (*heartbeats_before([choice], world, deck.following), (choice,)):
         steps.append((steps[-1].world if steps else world).step(*pick))
     deck.extend(steps)
 

@@ -22,8 +22,10 @@ def story_of(name):
     return deck_of(load_scenario(name).perform())
 
 
-def branch(name, at, *choices, rounds):
+def branch(name, at, *choices, rounds, follows_story=True):
     deck = branch_at(story_of(name), min(at, story_of(name).last))
+    if not follows_story:
+        deck = Deck(deck.start, deck.steps, deck.telling.not_followed())
     for choice in choices:
         inject(deck, choice)
     return gone_on(deck, rounds)
@@ -115,8 +117,8 @@ def test_broken_variants_stay_broken():
     assert type(wrong.world(wrong.last).processes["a2"]).__name__ == "ForgetPromise"
 
 
-def test_only_the_reader_makes_something_fail():
-    deck = branch("two-phase-commit/storm", 0, rounds=12)
+def test_once_the_story_no_longer_fits_only_the_reader_makes_something_fail():
+    deck = branch("two-phase-commit/storm", 0, rounds=12, follows_story=False)
     assert deck.world(deck.last).decisions
     assert deck.world(deck.last).undisturbed
 

@@ -1,5 +1,6 @@
 """A branch names the cause of what it shows, and blames no fault that came later."""
 
+from consensus_lab.board.deck import Deck
 from consensus_lab.protocols.multi_paxos.messages import Call, Get
 from consensus_lab.sim import Submit
 from consensus_lab.tui.board import menus
@@ -56,6 +57,7 @@ def test_a_message_that_waits_for_the_disk_can_be_lost():
 def test_an_overtaken_message_does_not_label_the_arrow():
     left = menus.crashes, "left"
     deck = chosen("copies/partition-available", 1, (menus.requests, "green → left"), left, left).deck
+    deck = Deck(deck.start, deck.steps, deck.telling.not_followed())  # so that the next request does not wait
     inject(deck, "heal all")
     assert "sends red" in told_after(deck, 3)
     assert [each.label for each in deck.scene(deck.last).arrows] == ["Put red"]

@@ -17,7 +17,7 @@ def test_a_ballot_that_found_no_vote_was_not_given_up():
 
 
 def test_a_repeated_promise_counts_once():
-    deck = branch("paxos/one-proposer", 1, "crash a2", "crash a3", rounds=1)
+    deck = branch("paxos/one-proposer", 1, "crash a2", "crash a3", rounds=1, follows_story=False)
     inject(deck, "duplicate a1 -> p1 Promise")
     assert "counts each acceptor only once" in said(gone_on(deck, 1))
 

@@ -124,7 +124,7 @@ def test_links_that_are_cut_in_a_row_are_named_together():
 
 
 def test_followers_apply_a_slot_because_the_leader_has_told_them():
-    said = all_said(branch("multi-paxos/normal", 4, rounds=5))
+    said = all_said(branch("multi-paxos/normal", 4, rounds=5, follows_story=False))
     assert "s2 and s3 receive Commit from s1. s1, s2 and s3 apply slot 1." in said
 
 

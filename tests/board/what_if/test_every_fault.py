@@ -44,7 +44,6 @@ def test_all_30_rounds_without_the_shortcuts(story, first_seed):
 )
 def test_it_refutes_branches_that_stay_as_trimmed_as_their_story(story, finding, monkeypatch):
     monkeypatch.setattr("consensus_lab.board.branches.leave_story", lambda world: [])
-    monkeypatch.setattr(every_fault, "leave_story", lambda world: [])
     proof = Proof(story)
     last = proof.story.last
     for fault in every_fault.faults_in(proof.story.world(last))[-2:]:

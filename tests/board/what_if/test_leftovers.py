@@ -1,10 +1,15 @@
 """A what-if spends no click on an old message that its story has hidden, unless that message matters."""
 
+from functools import partial
+
 import pytest
 
 from consensus_lab.board.deck import Deck
+from tests.board.what_if import test_branches
 from tests.board.what_if.every_fault import inject
-from tests.board.what_if.test_branches import branch, gone_on
+from tests.board.what_if.test_branches import gone_on
+
+branch = partial(test_branches.branch, follows_story=False)  # Otherwise the story would say which message is next.
 
 WHAT_IFS = [
     ("paxos/value-adopted", 8, "crash a1", "p2 proposes red"),
@@ -35,6 +40,11 @@ def test_the_caption_explains_a_promise_that_a_leftover_causes():
     deck = branch("paxos/race-with-promises", 6, "crash p1", rounds=2)
     assert "p2 asks a1 to promise" in deck.sentence(deck.last)
     assert "blue is chosen" in deck.headline(deck.last)
+
+
+def test_the_leftovers_in_a_fold_that_a_fault_opens_get_no_round_either():
+    deck = branch("paxos/highest-wins", 12, "crash l1", rounds=1, follows_story=True)
+    assert "Prepare" not in {arrow.technical_name for arrow in deck.scene(deck.last).arrows}
 
 
 def test_a_leftover_that_the_viewer_delivers_is_drawn():
