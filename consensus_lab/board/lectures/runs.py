@@ -18,6 +18,7 @@ from consensus_lab.board.rules_card import plain
 from consensus_lab.board.stills import still_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.old_versions.lecture_keys import StoredKeys, keys_of, rounds_of_branching
 from consensus_lab.presentation.journey import Journey
 from consensus_lab.scenarios.descriptor import first_with
 from consensus_lab.scenarios.narration import Poll
@@ -189,6 +190,18 @@ def _play_stretch(lecture: Lecture, release: str, slide: Segment, stretch: Stret
     if is_free:
         title = tr("Free board: {title}", title=title)
     return SlideRun(source, title, performance, deck, rounds)
+
+
+def stored_keys(part: Segment, run: SlideRun, release: str) -> StoredKeys:
+    """The rounds of a slide's run in which its what-ifs need the keys of the lecture's release."""
+    if part.kind == "free" and part.what_ifs:  # There is no story to leave, so all that happens may be part of one.
+        return StoredKeys(keys_of(release))
+    deck = run.deck
+    asked = {deck.round_of(steps_before) for steps_before in deck.telling.polls}
+    rounds: set[int] = set()
+    for what_if in part.what_ifs:
+        rounds |= rounds_of_branching(what_if.keys, what_if.at, deck.last, asked)
+    return StoredKeys(keys_of(release), rounds)
 
 
 def request_of(part: Segment) -> Journey | None:

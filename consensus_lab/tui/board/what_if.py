@@ -11,6 +11,7 @@ from consensus_lab.board.scenes.arrows import joins_two_clients
 from consensus_lab.kernel import Address, Cast, Links
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.sentences import tr
+from consensus_lab.old_versions import earlier_menus
 from consensus_lab.scenarios.catalogue import settings_of
 from consensus_lab.scenarios.free.boards import anew, size_of, titles_of_values, variants
 from consensus_lab.scenarios.free.experiments import Experiment, experiments, in_vain, newcomer, typed
@@ -123,6 +124,10 @@ def requests(model: BoardModel) -> Menu:
     return Menu(menu.title, [own, *menu.entries]) if menu.entries else line(model)
 
 
+def losses(model: BoardModel) -> Menu:
+    return earlier_menus.losses(model) if model.keys.ignore_arrows else menus.losses(model)
+
+
 def what_if(model: BoardModel) -> Menu:
     entries = []
     if receivers(model.world):
@@ -191,16 +196,19 @@ def _messages(kind: type[OfEnvelope], model: BoardModel) -> Menu:
     def fate(envelope: Envelope, _: World) -> OfEnvelope:
         return kind(envelope.sender, envelope.to, envelope.message)
 
-    in_flight = [Offer(named(envelope), fate(envelope, world)) for envelope in on_their_way(world)]
-    waiting = [offer for _, offer in menus.waiting_for_disks(model, world, fate)]
+    in_flight = [(envelope, Offer(named(envelope), fate(envelope, world))) for envelope in on_their_way(world)]
+    offers = [(envelope, offer) for envelope, offer in in_flight if possible(world, [offer])]
+    offers += menus.waiting_for_disks(model, world, fate)
+    if model.keys.list_as_sent:
+        offers = earlier_menus.as_sent(world, offers)
     nothing = tr("No message can arrive now." if in_flight else "No message is in flight.")
-    return Menu(tr("Which message?"), [*possible(world, in_flight), *waiting], nothing)
+    return Menu(tr("Which message?"), [offer for _, offer in offers], nothing)
 
 
 def _links(model: BoardModel) -> Menu:
     entries = []
     for sender, to in permutations(by_digit(model.world), 2):
-        if joins_two_clients((sender, to), model.world):
+        if joins_two_clients((sender, to), model.world) and not model.keys.cut_between_clients:
             continue
         if model.world.network.is_cut((sender, to)):
             entries.append(Offer(f"{sender} ✂ {to}", Heal(sender, to)))
@@ -228,6 +236,8 @@ def settings(model: BoardModel) -> Menu:
     own = Line(title, [], read=lambda text, _: _anew_with(cast, text), examples=variants(cast)[:2])
     entries = []
     for setting in variants(cast):
+        if (cast.protocol, setting) in model.keys.lack_variants:
+            continue
         parameter, _, value = setting.partition("=")
         label = titles_of_values(cast, parameter).get(value, setting)
         entries.append(Offer(label, partial(_anew_with, cast, setting)))
@@ -242,7 +252,7 @@ MENUS: dict[str, Callable[[BoardModel], Menu]] = {
     "crashes": menus.crashes,
     "pauses": menus.pauses,
     "splits": menus.splits,
-    "losses": menus.losses,
+    "losses": losses,
     "requests": requests,
     "timers": menus.timers,
     "line": line,
