@@ -1,5 +1,6 @@
 """The what-ifs of an old lecture keep their keys. tests/released/comparison checks them against the releases."""
 
+import json
 from pathlib import Path
 
 import pytest
@@ -7,6 +8,8 @@ import pytest
 from consensus_lab import __version__
 from consensus_lab.old_versions.lecture_keys import rounds_of_branching
 from consensus_lab.sim import Choice
+from consensus_lab.site.browser.questions import answer
+from consensus_lab.site.lectures import lecture_page
 from consensus_lab.tui.board import what_if
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.board.model import BoardModel
@@ -131,3 +134,28 @@ def test_the_digits_of_other_menus_stay_where_they_were(slide, menu, last_releas
 )
 def test_keys_may_move_before_they_leave_the_story(keys, rounds):
     assert rounds_of_branching(keys, at=2, last=9, questions={5}) == rounds
+
+
+@pytest.mark.long
+@pytest.mark.parametrize(("release", "rounds"), [("0.11.0", [2]), (__version__, [])])
+def test_the_slides_on_the_site_name_the_rounds_of_old_what_ifs(release, rounds):
+    script = lecture_page(written(release, COMMITS, "2 | c 1 end")).files["figures/lecture-own-a.js"]
+    _, slide = json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n"))
+    assert slide["runs"][0]["forgetful"] == rounds
+
+
+@pytest.mark.long
+def test_the_sites_simulator_forgets_the_story_on_request():
+    def ask(**question):
+        return json.loads(answer(json.dumps({"figure": "stored-keys", **question}), lambda progress: None))
+
+    def steps_after_a_harmless_pause(forgets_story):
+        latest = ask(ask="open", story="paxos/value-adopted") | {"place": {"round": 2}}
+        steps = []
+        for choice in ("pause l1", "resume l1", None, None, None):
+            place = {"round": latest["place"]["round"]}
+            latest = ask(ask="take", run=latest["run"], place=place, choice=choice, forgets_story=forgets_story)
+            steps += latest["saved"]["taken"]
+        return steps
+
+    assert steps_after_a_harmless_pause(forgets_story=True) != steps_after_a_harmless_pause(forgets_story=False)

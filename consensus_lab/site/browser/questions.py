@@ -185,11 +185,12 @@ def _answer_about_run(story: LiveStory, question: Json, on_progress: OnProgress)
     """Answer a request about one of the story's runs. It names the run by its index, and a round or step in it."""
     run_index = question["run"]
     place = question["place"]
+    forgets_story = question.get("forgets_story", False)
     match question["ask"]:
         case "take":
-            return story.take(run_index, place, question["choice"])
+            return story.take(run_index, place, question["choice"], forgets_story)
         case "experiment":
-            return story.experiment(run_index, place, question["text"], question.get("node"))
+            return story.experiment(run_index, place, question["text"], question.get("node"), forgets_story)
         case "offers":
             return story.offers(run_index, place)
         case "view":

@@ -15,6 +15,7 @@
       this.free = this.figure.classList.contains("playground"); // Only the playground edits rules.
       this.edits = {}; // the reader's rules: {"Acceptor.promise": source}
       this.edition = {}; // whose rules and story these are: `Edition` in consensus_lab/site/browser/links.py
+      this.forgetfulRounds = []; // A branch that leaves the story in one of these does not follow it, as in an old lecture's notes.
       this.button = lab.action("lab-take", TAKE, () => this.take());
       this.button.title = lab.tr("Runs the simulator in your browser. The first use downloads 7 MB.");
       this.note = lab.element("div", "lab-note");
@@ -30,6 +31,8 @@
     get pythonLife() { return lab.python.life; }
 
     get branch() { return this.branches && this.branches[this.on]; }
+
+    get forgetsStory() { return this.branch?.isStory ? this.forgetfulRounds.includes(this.player.round) : this.branch?.forgetsStory; }
 
     // What is in sight, as Python names it.
     get place() { return this.player.onBoard ? { round: this.player.round } : { step: this.player.position }; }
@@ -85,11 +88,11 @@
 
     // Asks about the run in sight. Python numbers its runs anew at each `open`, so one question waits for the other.
     ask(question, options) {
-      const { branch, place } = this;
+      const { branch, place, forgetsStory } = this;
       return this.inTurn(async () => {
         if (!this.branches.includes(branch)) throw new DOMException("", "AbortError");
         await this.remind(branch);
-        return this.send({ run: branch.run, place, ...question }, options);
+        return this.send({ run: branch.run, place, forgets_story: forgetsStory, ...question }, options);
       });
     }
 
@@ -226,9 +229,10 @@
 
     // The number of the branch that an answer is about, which may be a new one.
     kept(answer, name = lab.tr("branch {number}", { number: this.branches.length })) {
+      const { forgetsStory } = this;
       let on = this.branches.findIndex(({ run, life }) => run === answer.run && life === this.pythonLife);
       if (on < 0) on = this.branches.push({ name }) - 1;
-      keep(this, this.branches[on], answer).isStory = false;
+      Object.assign(keep(this, this.branches[on], answer), { isStory: false, forgetsStory });
       this.wanted = null;
       return on;
     }

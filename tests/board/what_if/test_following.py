@@ -191,7 +191,9 @@ def test_a_fault_of_the_story_is_called_so_and_the_viewers_own_is_not(language, 
         assert remark in deck.headline(7)
 
 
-@pytest.mark.parametrize("name", ["two-phase-commit/crash-before-telling", "zab/commit-survives", "paxos/vote-forgotten"])
+@pytest.mark.parametrize(
+    "name", ["two-phase-commit/crash-before-telling", "zab/commit-survives", "paxos/vote-forgotten"]
+)
 def test_every_repeated_fault_loss_or_repair_says_so(name):
     model = story_at(name, 1)
     node = model.world.cast.addresses[-1]
