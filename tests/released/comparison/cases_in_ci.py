@@ -67,6 +67,9 @@ ONCE_BROKEN = [
     # These files name no release, so today's code has to guess which lock they mean.
     *_stories_of_three_phase_commit("0.4.0"),
     *_stories_of_three_phase_commit("0.5.0"),
+    # The last release with each order of the menu of `x`, and the last one whose branches forgot their story.
+    *_cases("what-ifs", ["0.4.0", "0.10.0", "0.11.0"], "own"),
+    "what-ifs:0.10.0:two-phase-commit",
     "handout:0.5.0:24_workers",
     "kit:0.5.0:02_three_phase_commit",
 ]

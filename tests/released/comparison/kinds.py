@@ -4,7 +4,18 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.released.comparison import anchors, commands, handouts, kits, links, runs, servers, sheets, solutions
+from tests.released.comparison import (
+    anchors,
+    commands,
+    handouts,
+    kits,
+    links,
+    runs,
+    servers,
+    sheets,
+    solutions,
+    what_ifs,
+)
 from tests.released.comparison.release import Release
 from tests.released.comparison.versions import Version
 from tests.released.history import releases_since
@@ -27,6 +38,7 @@ SOLUTIONS = ("solutions.py", "in_release/product.py")
 KINDS = {
     "story": Kind(runs.story_files, runs.compare_story, (*RUNS, "in_release/stored_runs.py")),
     "lecture": Kind(runs.lecture_names, runs.compare_lecture, (*RUNS, "in_release/lectures.py")),
+    "what-ifs": Kind(what_ifs.names, what_ifs.compare_what_ifs, ("what_ifs.py", *RUNS, "in_release/what_ifs.py")),
     "link": Kind(runs.story_files, links.compare_links, LINKS),
     "edited-rule": Kind(runs.story_files, links.compare_edited_rules, LINKS),
     "playground": Kind(lambda release: ("boards", "variants"), links.compare_playground, LINKS),

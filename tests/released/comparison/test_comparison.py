@@ -121,3 +121,9 @@ def test_it_finds_what_0_5_0_broke(case: str, part: str, versions: Versions, tmp
 def test_it_finds_what_0_6_0_broke(case: str, part: str, versions: Versions, tmp_path: Path):
     found = compared(case, versions, "0.6.0", tmp_path)
     assert [each for each in found if fnmatchcase(each.part, part)], "\n".join(map(str, found))
+
+
+def test_it_finds_what_0_11_0_broke(versions: Versions, tmp_path: Path):
+    """The keys of the course's own what-if lost a vote in 0.10.0, and a request for a vote in 0.11.0."""
+    found = compared("what-ifs:0.10.0:two-phase-commit", versions, "0.11.0", tmp_path)
+    assert [each.part for each in found if "/faults/" in each.part] == ["What if a vote is lost?/faults/0"]
