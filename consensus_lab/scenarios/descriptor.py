@@ -168,6 +168,8 @@ class ScheduleCheck:
     claims: str = ""  # a reference to the function that returns those invariants of a cast that can fail in it
     nothing_claimed: str = ""  # the sentence for a cast without such invariants
     timeouts: str = ""  # the label of the number of timeouts
+    # By the name of a story whose bug needs more timeouts than the panel usually allows: how many it needs.
+    timeouts_of_stories: Mapping[str, int] = field(default_factory=dict)
     server_roles: Texts = ()  # further roles whose nodes are counted as servers
     workload: str = ""  # the parameter whose value describes the requests better than a list of them
     counting_requests: Texts = ()  # references to invariants that a reader would break merely by adding a request
@@ -377,6 +379,7 @@ class Protocol:
         yield "pairs", "story", map(self.story, chain.from_iterable(self.pairs))
         yield "topics", "story", map(self.story, chain.from_iterable(self.topics.values()))
         yield "tour.paths", "story", map(self.story, self.tour.paths.values() if self.tour else ())
+        yield "schedules.timeouts_of_stories", "story", map(self.story, self.schedules.timeouts_of_stories)
         yield "rivals", "protocol", self.rivals
         yield from self._mentions_of_casts()
         yield from self._mentions_of_requests()

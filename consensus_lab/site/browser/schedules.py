@@ -37,14 +37,14 @@ from consensus_lab.site.browser.edited_rules import Edits
 LONGEST_SEARCH = 10.0
 """The time limit of a search in seconds. It applies only once the search has come far: see `trials.SURE_STATES`."""
 MOST_FAULTS_PER_KIND = 3
-"""The highest count that the panel offers for each kind of fault."""
+"""The highest count that the panel offers for each kind of fault, unless a story needs more."""
 
 
 def usual_bound(performance: Performance) -> list[dict[str, Any]]:
     """Return the settings of the search panel: for each kind of fault, how many a search of this story may add.
 
     A count starts above zero if the story itself has such a fault. For a subject that is marked `always_faulty`,
-    crashes and timeouts start at 1 in any case.
+    crashes and timeouts start at 1 in any case. The descriptor may also set the timeouts of a single story.
     """
     cast = performance.scenario.cast
     subject = descriptor_of(cast)
@@ -52,7 +52,8 @@ def usual_bound(performance: Performance) -> list[dict[str, Any]]:
 
     def setting(name: str, words: str, wanted: int, at_most: int = 1) -> dict[str, Any]:
         """A setting starts at `wanted`, but not above `at_most`. The reader can then raise its "count" to "most"."""
-        return {"name": name, "words": words, "count": min(wanted, at_most), "most": MOST_FAULTS_PER_KIND}
+        count = min(wanted, at_most)
+        return {"name": name, "words": words, "count": count, "most": max(count, MOST_FAULTS_PER_KIND)}
 
     default_count = int(subject.always_faulty)
     settings = [setting("crashes", tr("crashed nodes"), steps_by_verb["crash"] or default_count)]
@@ -64,7 +65,11 @@ def usual_bound(performance: Performance) -> list[dict[str, Any]]:
 
     timeouts_label = translated(subject.schedules.timeouts) if subject.schedules.timeouts else tr("expired timers")
     most_timeouts = MOST_FAULTS_PER_KIND if subject.timer_per_node else 1
-    settings.append(setting("timeouts", timeouts_label, steps_by_verb["fire"] or default_count, most_timeouts))
+    timeouts = steps_by_verb["fire"] or default_count
+    for story, needed in subject.schedules.timeouts_of_stories.items():
+        if subject.story(story) == performance.scenario.name:
+            timeouts = most_timeouts = needed
+    settings.append(setting("timeouts", timeouts_label, timeouts, most_timeouts))
     return settings
 
 

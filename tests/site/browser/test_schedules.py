@@ -7,7 +7,7 @@ from functools import partial
 
 import pytest
 
-from consensus_lab.check.trials import SURE_STATES
+from consensus_lab.check.trials import MOST_STATES, SURE_STATES
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.sim import World
 from consensus_lab.site.browser import schedules
@@ -16,6 +16,7 @@ from tests.site.browser.asking import END, START, changed, choices, opened, sear
 from tests.site.chosen_stories import FAMILIES, OF_EACH_FAMILY
 
 COMMITS, PAUSED = "two-phase-commit/commits", "zookeeper/holder-paused"
+NINE_SERVERS = "election/groups"
 
 
 def test_a_proof_says_its_bound_and_its_claims() -> None:
@@ -92,10 +93,26 @@ def test_the_first_figures_are_proved_on_the_slowest_laptop(name: str) -> None:
 @pytest.mark.parametrize("name", list(scenario_files()))
 def test_the_default_check_of_every_figure_has_a_result_within_a_count_of_states(name: str) -> None:
     found = by_default(name)
+    if name == NINE_SERVERS:
+        # The first steps alone can come in so many orders that no search gets anywhere, and the verdict must say so.
+        assert (found.ruling, found.headline) == ("not falsified", "not falsified within this budget, and not proved")
+        assert found.states < 2 * MOST_STATES
+        return
     assert "budget" not in found.headline
     assert "could not fail" not in found.headline
     assert not found.headline.startswith("not judged"), found.details
     assert found.states < 2 * SURE_STATES
+
+
+def test_a_story_whose_bug_needs_many_timeouts_gets_them_and_no_other_story_does() -> None:
+    def timeouts(name: str) -> tuple[int, int]:
+        setting = schedules.usual_bound(as_written(name)[0])[-1]
+        return setting["count"], setting["most"]
+
+    assert "FULL-TIMEOUT" in by_default("zookeeper/expired-too-early").headline
+    assert by_default("zookeeper/expired-too-early").ruling == "falsified"
+    assert timeouts("zookeeper/expired-too-early") == (6, 6)  # The page lowers a count that exceeds the most.
+    assert timeouts("zookeeper/dead-master-stays") == (1, 3)
 
 
 def test_the_length_that_a_search_vouches_for_is_less_than_that_of_the_counterexample(
