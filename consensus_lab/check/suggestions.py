@@ -91,12 +91,14 @@ def _parameters_of_rules(typed: Mapping[str, str], cast: Cast, subject: Protocol
 def longer_search(
     target: str, options: Mapping[str, Sequence[str]], budget: Budget, verdict: Verdict
 ) -> Suggestion | None:
-    """Suggest the same search with a higher value of the limit that has ended it. None if no option sets that limit.
+    """Suggest the same search with a higher value of the limit that has ended it.
 
-    `options` has the words of each option of the search, by the option's name.
+    `options` has the words of each option of the search, by the option's name. Return None if no option sets that
+    limit, or if the longer search would not fit into memory.
     """
-    higher_limit = budget.higher_limit(verdict.stopped)
-    if higher_limit is None and verdict.progress.walks and budget.seconds is not None:
+    progress = verdict.progress
+    higher_limit = budget.higher_limit(verdict.stopped, progress.distinct, progress.memory)
+    if budget.limit_name(verdict.stopped) is None and progress.walks and budget.seconds is not None:
         # The usual number of walks was reached. With --seconds, they go on for that long.
         higher_limit = ("seconds", math.ceil(budget.seconds))
     if higher_limit is None:

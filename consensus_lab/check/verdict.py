@@ -15,7 +15,8 @@ from enum import Enum
 from typing import NamedTuple
 
 from consensus_lab.check.claims import Always, Claim, Predicate, in_words
-from consensus_lab.check.engine.bounds import MEGABYTE, Bound, count
+from consensus_lab.check.engine.bounds import Bound, count
+from consensus_lab.check.engine.memory import MEGABYTE
 from consensus_lab.check.engine.search import INTERRUPT, Progress
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
 from consensus_lab.check.idle_claims import Doubt

@@ -10,8 +10,9 @@ import gc
 from dataclasses import replace
 
 from consensus_lab.check.claims import Claim
-from consensus_lab.check.engine.bounds import MEGABYTE, Budget, count
-from consensus_lab.check.engine.search import ProgressCallback, RandomWalks
+from consensus_lab.check.engine.bounds import Budget, count
+from consensus_lab.check.engine.memory import MEGABYTE, SPARE_MEGABYTES
+from consensus_lab.check.engine.search import SHORTENING_EVENTS, ProgressCallback, RandomWalks
 from consensus_lab.check.explore import Exploration
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import EVERY_CLAIM, Ruling, Verdict
@@ -24,8 +25,6 @@ MOST_RESERVED_SECONDS = 5.0
 """A search gives up no more than this for the walks' share, because it might still finish in that time."""
 USUAL_TURN = 10.0
 """If time is left, the walks may take this many seconds even if their share is smaller."""
-SPARE_MEGABYTES = 20
-"""How much memory the walks may add to that of a search which has reached its limit of memory."""
 
 
 def judge_with_walks(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import sys
 from collections.abc import Collection
 from itertools import product
@@ -15,7 +16,7 @@ from consensus_lab.check.wrong_variants import bank
 from consensus_lab.classroom.class_list import identify, read_class_list
 from consensus_lab.classroom.gradebook import Gradebook
 from consensus_lab.classroom.submissions import Submissions, downloaded
-from consensus_lab.cli import exit_on, group_with_examples
+from consensus_lab.cli import exit_on, group_with_examples, was_given
 from consensus_lab.cli.arguments import (
     COUNT,
     FILE,
@@ -25,6 +26,7 @@ from consensus_lab.cli.arguments import (
     PROCESSOR_TIME,
     SECONDS,
     USUAL_NAME,
+    Finite,
     OutputFile,
     assignment_from,
     assignment_options,
@@ -96,15 +98,22 @@ sweep_options = together(
     click.option("--csv", type=OutputFile(), metavar="FILE", help="Write the report as CSV to this file."),
 )
 """The options of every sweep: where to run it, and where to write the report."""
-states_option = click.option(
-    "--states", type=POSITIVE, default=200_000, help="Maximum number of states per search (default: 200,000)."
+limit_options = together(
+    click.option(
+        "--states", type=POSITIVE, default=200_000, help="Maximum number of states per search (default: 200,000)."
+    ),
+    click.option("--seconds", type=SECONDS, default=60, help="Time limit per search, in seconds (default: 60)."),
+    click.option(
+        "--memory",
+        type=Finite("megabytes"),
+        help="Memory limit per search, in megabytes (default: the workers share three quarters of the machine's "
+        "memory, unless you give --states).",
+    ),
 )
-seconds_option = click.option(
-    "--seconds", type=SECONDS, default=60, help="Time limit per search, in seconds (default: 60)."
-)
+"""The limits of each search by the model checker."""
 
 
-@command.subcommand("Run many random seeds, as `fuzz` does.", "sweep seeds paxos --seeds 10000")
+@command.subcommand("List every failing seed, also on a cluster.", "sweep seeds paxos --seeds 10000")
 @target_with_cast
 @click.option(
     "--seeds",
@@ -114,7 +123,12 @@ seconds_option = click.option(
 )
 @sweep_options
 def seeds(target: str, parameters: str, seeds: int, **options: Any) -> None:
-    """Run many random seeds, as "consensus-lab fuzz" does, and list the seeds that violate an invariant."""
+    """Run many random seeds, and list every seed that fails.
+
+    Use this command to run seeds on a cluster, or to see how many of them fail. To find a bug on this machine, use
+    "consensus-lab fuzz". It uses all cores too, but stops at the first failure and shortens it. For a cast without a
+    service, it also runs each seed a second time with targeted faults, which this command does not.
+    """
     common = common_row(target, parameters)  # what each worker needs to make the cast
     # A cast that cannot even start is reported once, here. Otherwise every seed would fail in the same way.
     with exit_on(CannotStart), rule_limit():
@@ -132,10 +146,9 @@ def seeds(target: str, parameters: str, seeds: int, **options: Any) -> None:
     "--duplicates", default="0", metavar="FROM-TO", help="Maximum number of duplicated messages (default: 0)."
 )
 @click.option("--timeouts", default="", metavar="FROM-TO", help="Maximum number of timeouts (default: no limit).")
-@states_option
-@seconds_option
+@limit_options
 @sweep_options
-def bounds(target: str, parameters: str, states: int, seconds: float, **options: Any) -> None:
+def bounds(target: str, parameters: str, **options: Any) -> None:
     """Explore every schedule once for each combination of the given bounds."""
     limits: dict[str, list[int]] = {}  # such as {"crashes": [0, 1, 2], "losses": [0, 1]}
     for name in BOUNDS:
@@ -151,7 +164,7 @@ def bounds(target: str, parameters: str, states: int, seconds: float, **options:
         raise BadInput("there is nothing to check: the cast claims no invariants")
     if any(limits.get("crashes", ())):
         refuse_unsimulated(cast_of(target, read_parameters(parameters)), ["crash"])  # the cast that the workers search
-    run_checks_and_exit(Work("bounds", common | {"states": states, "seconds": seconds}), searches, options)
+    run_checks_and_exit(Work("bounds", common | search_limits(options, len(searches))), searches, options)
 
 
 @command.subcommand("Test a protocol's known wrong answers.", "sweep mutants paxos", "sweep mutants paxos --search")
@@ -159,8 +172,7 @@ def bounds(target: str, parameters: str, states: int, seconds: float, **options:
 @click.option("--search", is_flag=True, help="Catch the wrong answers by model checking instead of with their stories.")
 @click.option("--crashes", type=COUNT, default=1, help="Maximum number of crashes for --search (default: 1).")
 @click.option("--losses", type=COUNT, default=0, help="Maximum number of lost messages for --search (default: 0).")
-@states_option
-@seconds_option
+@limit_options
 @sweep_options
 def mutants(protocol_name: str, **options: Any) -> None:
     """Test every known wrong answer for a protocol, and list the ones that no test catches."""
@@ -169,9 +181,9 @@ def mutants(protocol_name: str, **options: Any) -> None:
     if not names:
         raise BadInput(f"there are no known wrong answers for {protocol_name}")
     common: Row = {"protocol": protocol_name}
-    for option in ("search", "crashes", "losses", "states", "seconds"):
+    for option in ("search", "crashes", "losses"):
         common[option] = options[option]
-    run_checks_and_exit(Work("mutants", common), names, options)
+    run_checks_and_exit(Work("mutants", common | search_limits(options, len(names))), names, options)
 
 
 @command.subcommand(
@@ -327,6 +339,20 @@ def read_range(name: str, text: str) -> list[int]:
     if last < first:
         raise BadInput(f"{name} must be FROM-TO with the smaller number first, not {text}")
     return list(range(first, last + 1))
+
+
+def search_limits(options: dict[str, Any], search_count: int) -> Row:
+    """Return what a worker needs to limit each of this many searches."""
+    workers = options["workers"] or os.cpu_count() or 1
+    # We don't know how the workers of an existing cluster are spread over its machines. Dask divides their memory.
+    searches_at_once = 1 if options["scheduler"] else min(workers, search_count)
+    return {
+        "states": options["states"],
+        "seconds": options["seconds"],
+        "memory": options["memory"],
+        "shares_memory": not was_given("states"),  # whether there is a limit without --memory
+        "searches_at_once": searches_at_once,
+    }
 
 
 def engine_of(options: dict[str, Any]) -> Engine:

@@ -6,7 +6,9 @@ Each check is a function that takes the data that all items share and one item, 
 
 from __future__ import annotations
 
+import gc
 import linecache
+import math
 import os
 import re
 import tempfile
@@ -22,6 +24,7 @@ from pathlib import Path
 
 from consensus_lab.check import Budget, Ruling, Verdict, explore
 from consensus_lab.check.claims import Always
+from consensus_lab.check.engine.memory import MEGABYTE, SPARE_MEGABYTES, memory_in_use, usable_megabytes
 from consensus_lab.check.fuzz import Campaign, Schedule, menu_of
 from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.schedules import usual_schedule
@@ -188,10 +191,11 @@ BOUNDS = ("crashes", "losses", "duplicates", "timeouts")
 def search_bound(common: Row, bound: dict[str, int]) -> Tally:
     """Let the model checker search all schedules within one limit on faults, such as {"crashes": 1, "losses": 0}.
 
-    `common` has what all items of the sweep share: the nodes to check, and the limits of states and seconds.
+    `common` has what all items of the sweep share: the nodes to check, and the limits of each search.
     """
     loaded = loaded_cast(common)
-    verdict = _search(loaded.cast, common | bound)
+    budget = _budget_of_search(common)
+    verdict = _search(loaded.cast, common | bound, budget)
     bound_name = bound_in_words(bound)
     state_count = verdict.progress.distinct
 
@@ -199,10 +203,7 @@ def search_bound(common: Row, bound: dict[str, int]) -> Tally:
     if not verdict.proved:
         # And why some invariants were not judged.
         reasons = [verdict.finding, *(claim.why for claim in verdict.unjudged)]
-        higher_limit = Budget(common["states"], common["seconds"]).higher_limit(verdict.stopped)
-        if higher_limit:
-            name, value = higher_limit
-            reasons.append(f"to search further, use --{name} {value}")
+        reasons += _advice_on_limit(verdict, budget, common.get("searches_at_once", 1))
         reason = loaded.with_original_path("; ".join(reasons))
         tally.failures.append({"item": bound_name, "what": reason, "states": state_count})
     warnings = [*verdict.warnings, *loaded.warnings]
@@ -211,11 +212,44 @@ def search_bound(common: Row, bound: dict[str, int]) -> Tally:
     return tally
 
 
-def _search(cast: Cast, options: Row) -> Verdict:
-    """Check the invariants of a cast, within the bound and the limits of states and seconds in these options."""
+def _budget_of_search(common: Row) -> Budget:
+    """Return the limits of the next search in this worker."""
+    memory = common.get("memory")
+    if memory is None and common.get("shares_memory"):
+        # Only the worker knows the memory of its machine.
+        memory = usable_megabytes(common["searches_at_once"])
+    if memory is not None and memory_in_use() / MEGABYTE + SPARE_MEGABYTES > memory:
+        # An earlier search has filled this worker, and Python seldom returns freed memory to the system. The next
+        # search reuses that memory, but would seem to be at the limit from its start.
+        gc.collect()
+        memory = max(memory, math.ceil(memory_in_use() / MEGABYTE) + SPARE_MEGABYTES)
+    return Budget(common["states"], common["seconds"], memory)
+
+
+def _search(cast: Cast, options: Row, budget: Budget) -> Verdict:
+    """Check the invariants of a cast, within the bound in these options."""
     bound = {name: value for name, value in options.items() if name in BOUNDS}
-    exploration = explore(cast, **bound, states=options["states"], seconds=options["seconds"])
+    exploration = explore(cast, **bound, states=budget.states, seconds=budget.seconds, memory=budget.memory)
     return judge_with_walks(exploration, Always(cast.invariants))
+
+
+def _advice_on_limit(verdict: Verdict, budget: Budget, searches_at_once: int) -> list[str]:
+    """Return the clauses that say how to search further, if a limit has ended the search."""
+    limit_name = budget.limit_name(verdict.stopped)
+    if limit_name is None:
+        return []
+    progress = verdict.progress
+    higher_limit = budget.higher_limit(verdict.stopped, progress.distinct, progress.memory, searches=searches_at_once)
+    if higher_limit:
+        name, value = higher_limit
+        return [f"to search further, use --{name} {value}"]
+    if limit_name == "memory":
+        clauses = [f"it ended at {verdict.stopped}, which --memory sets"]
+    else:
+        clauses = ["a much larger search would not fit into memory"]
+    if searches_at_once > 1:
+        clauses.append("with fewer --workers, each search has more memory")
+    return clauses
 
 
 def bound_in_words(bound: dict[str, int]) -> str:
@@ -235,7 +269,7 @@ def kill_mutant(common: Row, name: str) -> Tally:
     make_cast = partial(protocol(common["protocol"]).cast, **mutant.cast)
     wrong_cast = make_cast(**{mutant.role: mutant.kind})  # the nodes, with the wrong class (`kind`) in its role
     if common["search"]:
-        is_refuted = _search(wrong_cast, common).ruling is Ruling.FALSIFIED
+        is_refuted = _search(wrong_cast, common, _budget_of_search(common)).ruling is Ruling.FALSIFIED
     else:
         # The script proves nothing unless the correct protocol passes it. If that fails, this call raises.
         script(make_cast(), mutant.script)

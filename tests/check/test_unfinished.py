@@ -122,7 +122,8 @@ def test_the_walks_stay_within_the_bound(bound: dict[str, Any]) -> None:
     assert "random walks found no violation" in verdict.walks
 
 
-def test_walks_that_find_nothing_prove_nothing_and_the_advice_leads_to_a_proof() -> None:
+def test_walks_that_find_nothing_prove_nothing_and_the_advice_leads_to_a_proof(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.check.engine.memory.machine_memory", lambda: None)
     shown = invoke("check climbers.py --timeouts 6 --states 120")
     assert shown.exit_code == 3
     assert shown.output.startswith("not falsified within this budget, and not proved\n")
@@ -168,13 +169,15 @@ def test_no_walk_follows_ctrl_c() -> None:
     assert (verdict.ruling, verdict.walks) == (Ruling.UNDECIDED, "")
 
 
-def test_explore_does_not_walk_but_names_the_argument_to_raise() -> None:
+def test_explore_does_not_walk_but_names_the_argument_to_raise(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.check.engine.memory.machine_memory", lambda: None)
     with pytest.raises(NotProved, match=r"call explore with states=1_500\.\n.*walking\(\)"):
         explore(climbers(), states=300).always()
 
 
 @pytest.mark.parametrize(("name", "higher"), [("states", 50), ("seconds", 50), ("memory", 2_000_000)])
-def test_the_advice_names_the_limit_that_was_reached(name: str, higher: int) -> None:
+def test_the_advice_names_the_limit_that_was_reached(name: str, higher: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("consensus_lab.check.engine.memory.machine_memory", lambda: None)
     budget = Budget(states=10, seconds=10, memory=1_000_000)
     figures = {"states": 0, "seconds": 0, "memory": 0, name: 10**12}
     assert budget.higher_limit(budget.spent(**figures)) == (name, higher)

@@ -208,7 +208,10 @@ def test_a_bug_within_the_assumptions_blames_none():
         "two-phase-commit --eventually decided",
     ],
 )
-def test_an_inconclusive_search_suggests_the_same_one_with_a_higher_limit(arguments: str):
+def test_an_inconclusive_search_suggests_the_same_one_with_a_higher_limit(
+    arguments: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("consensus_lab.check.engine.memory.machine_memory", lambda: None)
     done = invoke("check", *arguments.split(), "--states", "100")
     assert done.exit_code == 3
     assert suggested_in(done.output)[0] == ["check", *arguments.split(), "--states", "500"]

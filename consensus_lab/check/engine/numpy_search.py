@@ -646,8 +646,18 @@ class LevelSearch(ChunkedSearch[Level]):
                     is_pruned = self._prune_test.ask(level.table)
                     level = level[np.flatnonzero(~is_pruned)]
                 is_over = self._expand(level)
-                level = joined(self._next_level)
-                self._next_level = [level]  # drops the pieces, so that their memory is freed
+                if not is_over and self.space.bound.goes_on_after(self._steps):
+                    level = self._join_next_level()
+
+    def _join_next_level(self) -> Level:
+        """Join the pieces of the next level, and return it. Raises LimitReached if there is no memory for that."""
+        # For a moment the level exists twice, and it may hold most of the states so far.
+        copied_bytes = sum(column.nbytes for piece in self._next_level for column in piece.table)
+        if copied_bytes and not self.budget.has_room_for(copied_bytes):
+            raise LimitReached(self.budget.memory_limit)
+        level = joined(self._next_level)
+        self._next_level = [level]  # drops the pieces, so that their memory is freed
+        return level
 
     def _level_of_roots(self) -> Level:
         rows = [self.columns.row(root) for root in self._roots]

@@ -24,7 +24,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from multiprocessing.connection import Connection, Pipe
 
-from consensus_lab.check.engine.bounds import memory_in_use
+from consensus_lab.check.engine.memory import memory_in_use
 
 FORK_SECONDS = 0.05
 FORK_SECONDS_PER_BYTE = 1e-9

@@ -19,9 +19,10 @@ from functools import reduce
 from operator import or_
 from typing import Generic, Protocol, Self, TypeVar
 
-from consensus_lab.check.engine.bounds import Budget, memory_in_use
+from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.evaluator import StateEvaluator
 from consensus_lab.check.engine.local_states import RuleRaised
+from consensus_lab.check.engine.memory import memory_in_use
 from consensus_lab.check.engine.packed_state import LimitReached
 from consensus_lab.check.engine.state_space import Space, enabled_moves
 from consensus_lab.sim import Choice, RuleFailed

@@ -14,6 +14,8 @@ from typing import NamedTuple
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import count
 from consensus_lab.check.engine.local_states import RuleRaised
+from consensus_lab.check.engine.memory import usable_megabytes
+from consensus_lab.check.engine.search import SHORTENING_EVENTS
 from consensus_lab.check.explore import Exploration, explore
 from consensus_lab.check.fuzz.campaign import Campaign, Failure
 from consensus_lab.check.fuzz.counterexample import LINES, Counterexample, steps_to_keep
@@ -129,6 +131,7 @@ def searched(cast: Cast, finding: Finding, seconds: float) -> Exploration:
         resets=choice_counts[Reset],
         timeouts=choice_counts[Fire],
         seconds=seconds,
+        memory=usable_megabytes(),
     )
 
 
