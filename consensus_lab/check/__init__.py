@@ -23,7 +23,7 @@ The modules, from the bottom up:
 - `forbidden_values` recognizes an exception to that: an invariant which says just that something never happens.
 - `watched_claims` and `watched_comparisons` warn if a user's invariant never came near to failing.
 - `claims`, `explore`, `verdict` and `story` are the question, the search, the answer, and the run that shows it.
-- `walks` tries random runs after a search that could not finish.
+- `walks` tries random runs after a search that could not finish, and `walk_shortening` shortens what they find.
 - `assumptions` finds the steps of that run which the protocol never claimed to survive, and `suggestions` the commands
   to try next.
 

@@ -16,8 +16,6 @@ from consensus_lab.check.engine.search import SHORTENING_EVENTS, ProgressCallbac
 from consensus_lab.check.explore import Exploration
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import EVERY_CLAIM, Ruling, Verdict
-from consensus_lab.kernel.trace import NOT_FAILED
-from consensus_lab.sim import WorldTrace
 
 SHARE_OF_TIME = 0.25
 """The share of a time limit that is meant for the walks."""
@@ -41,8 +39,16 @@ def judge_with_walks(
     return after_walks(replace(exploration, budget=budget), verdict, on_progress)
 
 
-def after_walks(exploration: Exploration, verdict: Verdict, on_progress: ProgressCallback = None) -> Verdict:
-    """If a limit has ended the search with this verdict, walk within the same bound, and return the verdict on both."""
+def after_walks(
+    exploration: Exploration,
+    verdict: Verdict,
+    on_progress: ProgressCallback = None,
+    shortening_events: int = SHORTENING_EVENTS,
+) -> Verdict:
+    """If a limit has ended the search with this verdict, walk within the same bound, and return the verdict on both.
+
+    `shortening_events` steps may be replayed to shorten the run that a walk finds.
+    """
     if not _is_worth_walking(verdict):
         return verdict
     try:
@@ -51,14 +57,15 @@ def after_walks(exploration: Exploration, verdict: Verdict, on_progress: Progres
         budget = _budget_of_walks(exploration.budget, verdict)
         if budget is None:
             return replace(verdict, walks="no time was left for random walks")
-        walker = replace(exploration, budget=budget, order=RandomWalks(), reduction=None, engine="python")
+        walks = RandomWalks(shortening_events=shortening_events)
+        walker = replace(exploration, budget=budget, order=walks, reduction=None, engine="python")
         walked = walker.judge(verdict.claim, on_progress)
     except KeyboardInterrupt:
         return replace(verdict, walks="the random walks were interrupted")
 
     if walked.ruling is Ruling.FALSIFIED:
         outcome = f"a random walk found this run, after the search had ended at {verdict.stopped}"
-        return replace(_up_to_violation(walked), walks=outcome)
+        return replace(walked, walks=outcome)
     if walked.was_interrupted:
         return replace(verdict, walks="the random walks were interrupted")
     outcome = f"{count(walked.progress.walks, 'random walk')} found no violation either, which proves nothing"
@@ -76,22 +83,6 @@ def _is_worth_walking(verdict: Verdict) -> bool:
     # If a rule has changed a global variable, the walks would begin with its new value, unlike any real run.
     has_changed_globals = any(unjudged.name == EVERY_CLAIM for unjudged in verdict.unjudged)
     return has_begun and not has_changed_globals
-
-
-def _up_to_violation(walked: Verdict) -> Verdict:
-    """Let a walk's story end with the step that violates the invariant.
-
-    A walk also takes steps that have nothing to do with the violation, and the causal order puts some of them last.
-    """
-    story = walked.story
-    assert not isinstance(walked.claim, Eventually)
-    if story is None or story.failed != NOT_FAILED or walked.claim.when_quiescent:
-        return walked  # the run needs its last state: a rule raises there, or nothing more can happen
-    for length, step in enumerate(story.trace, 1):
-        ending = walked.claim.settled_by(step.world)
-        if ending:
-            return replace(walked, story=replace(story, trace=WorldTrace(story.trace[:length]), ending=ending))
-    return walked
 
 
 def _budget_of_walks(budget: Budget, unfinished: Verdict) -> Budget | None:

@@ -52,6 +52,7 @@ class Progress:
     met_copies: bool = False  # whether a step was skipped because too many copies of one message would be in flight
     by_fingerprint: bool = False  # whether states are compared by fingerprints of 63 bits, which can collide
     walks: int = 0  # how many random walks were begun
+    replayed: int = 0  # how many steps were replayed to shorten the run that a walk has found
 
     @property
     def risk(self) -> float:
@@ -462,6 +463,8 @@ class BreadthFirstSearch(ChunkedSearch[list[int]]):
 ORDERS = ("breadth", "depth", "walks")
 LONGEST_WALK = 1_000
 """The largest number of steps in one random walk."""
+SHORTENING_EVENTS = 40_000
+"""The number of events that may be replayed to shorten a random run. They take a few seconds."""
 REPORT_INTERVAL = 100
 """How many states a search along paths enters before it reports its progress again."""
 
@@ -490,6 +493,7 @@ class RandomWalks:
 
     seed: int = 1  # the same seed makes the same walks
     count: int | None = 1_000  # None: until a limit ends the search
+    shortening_events: int = SHORTENING_EVENTS  # the budget for shortening the run that a walk finds
 
     def search(
         self,

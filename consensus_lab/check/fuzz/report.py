@@ -7,7 +7,7 @@ has a bug. `investigate` then raises an exception, and nothing is reported.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
@@ -44,8 +44,6 @@ from consensus_lab.narrator.origins import Origins
 from consensus_lab.narrator.steps import choice_text
 from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Fire, Pick, Reset, WorldStep, WorldTrace
 
-EVENTS = 40_000
-"""The number of events that may be replayed to shorten a run. They take a few seconds."""
 EVENTS_FOR_MORE_SEEDS = 30_000
 """The number of events that may be played to find other seeds that fail sooner."""
 SHORT_ENOUGH = 200
@@ -215,16 +213,24 @@ class ShortenedRun(NamedTuple):
 
 
 def investigate(
-    cast: Cast, failure: Failure, *, shrinks: bool = True, others: Iterable[Failure] = (), events: int = EVENTS
+    cast: Cast,
+    failure: Failure,
+    *,
+    shrinks: bool = True,
+    others: Iterable[Failure] = (),
+    events: int = SHORTENING_EVENTS,
+    on_progress: Callable[[int], None] | None = None,
 ) -> Finding:
     """Replay the shortest of these failed seeds in a `World`, and remove the steps that its failure does not need.
 
-    `events` is the budget for that. Raises story.Disagreement if the seed does not fail in the `World`.
+    `events` is the budget for that, and `on_progress` is told now and then how many were replayed. Raises
+    story.Disagreement if the seed does not fail in the `World`.
     """
     failure = min([failure, *others], key=_length_to_shorten)
     if not shrinks or never_ends(failure):
         events = 0  # this is the budget for shortening, so the run stays as it is
     player = Player(cast)
+    player.on_progress = on_progress
     run = player.exactly(failure.trail)
     # A protocol that does not claim to withstand pauses may rely on timers, as a lease does. Removing steps must then
     # not make a timer fire late.

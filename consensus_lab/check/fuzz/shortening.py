@@ -1,4 +1,4 @@
-"""Shortens a random run that has failed, for the command `fuzz` and for the grader alike.
+"""Shortens a random run that has failed, for the command `fuzz`, the checker's random walks and the grader alike.
 
 Large things are removed first, because each removal makes all later attempts cheaper: heartbeats, faults, requests,
 whole nodes, and stretches of time. Then single steps are removed, until every step is needed or the budget is spent.
@@ -48,6 +48,8 @@ from consensus_lab.sim.network import Envelope
 
 NO_ORIGIN = -1
 """The origin of a move that handles no message, or whose message was already in flight at the start."""
+REPORT_INTERVAL = 200
+"""How many steps a `Player` replays before it reports its progress again."""
 
 
 class Move(NamedTuple):
@@ -73,11 +75,12 @@ class Player:
     """
 
     def __init__(self, cast: Cast, clocks: Mapping[Address, float] | None = None) -> None:
-        self.start = World.of(cast)
+        self.start = World.of(cast)  # A caller may replace it with a later world, in which all runs then begin.
         self.clocks = clocks or {}  # the factor by which a node's clock is faster, as in `Conditions`
         self.events = 0  # the number of steps played so far, over all runs
         self.raised: RuleFailed | None = None  # the most recent exception of a rule
         self.punctual: Container[type] = ()  # the classes of timers that must not fire late
+        self.on_progress: Callable[[int], None] | None = None  # is called with `events` now and then
 
     def world_after(self, moves: Sequence[Move]) -> World:
         """Return the world at the end of these moves."""
@@ -149,6 +152,8 @@ class Player:
         if isinstance(pick.choice, OfEnvelope):  # it acts on a message in flight, such as a delivery or a drop
             origin = self._origin_of(pick.choice.envelope(world))
         self.events += 1
+        if self.on_progress and self.events % REPORT_INTERVAL == 0:
+            self.on_progress(self.events)
         try:
             step = world.step(pick.choice, pick.at)
         except RuleFailed as failure:
@@ -164,7 +169,7 @@ class Player:
     def _origin_of(self, envelope: Envelope) -> int:
         """Return the index of the move that has sent a message, or NO_ORIGIN if it was in flight from the start."""
         was_sent_at_start = envelope.serial <= self.start.serial  # envelopes are numbered in the order of sending
-        return NO_ORIGIN if was_sent_at_start else envelope.step
+        return NO_ORIGIN if was_sent_at_start else envelope.step - self.start.steps
 
     def _adapt(self, moves: Moves, pick: Pick, origin: int | None) -> Iterator[Pick]:
         """Yield the steps that best imitate one step (`pick`) of the original run, after these `moves` of the replay.

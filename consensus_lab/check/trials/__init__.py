@@ -228,7 +228,7 @@ class ExhaustiveTrial(EditTrial):
         claim = Quiescent(claims) if self.at_the_end else Always(claims)
         verdict = exploration.judge(claim, lambda progress: self._report_or_stop(progress, on_progress))
         if self.name == "":  # The reader has set this search up. A planned one comes with random trials of its own.
-            verdict = after_walks(exploration, verdict, _stop_long_walks)
+            verdict = after_walks(exploration, verdict, _stop_long_walks, SHORTENING_EVENTS)
         if verdict.ruling is not Ruling.FALSIFIED or verdict.story is None:
             return TrialOutcome(verdict=verdict)
 
@@ -256,5 +256,7 @@ class ExhaustiveTrial(EditTrial):
 
 def _stop_long_walks(progress: Progress) -> None:
     """End the random walks after as much work as even a slow phone does for a search."""
+    if progress.replayed:
+        return  # A walk has found a run, and shortening it has a budget of its own.
     if progress.distinct >= SURE_STATES or progress.steps >= SURE_RULE_STEPS:
         raise LimitReached("the limit of work in a browser")

@@ -127,7 +127,7 @@ def test_the_length_that_a_search_vouches_for_is_less_than_that_of_the_counterex
     assert walked.counterexample
     assert "A random walk found this run, after the search had ended at the limit of 3,000 states." in walked.details
 
-    monkeypatch.setattr("consensus_lab.check.trials.after_walks", lambda exploration, verdict, on_progress: verdict)
+    monkeypatch.setattr("consensus_lab.check.trials.after_walks", lambda exploration, verdict, *_: verdict)
     for states in (100, 1_000, 3_000):
         said = re.match(r"No schedule of up to (\d+) steps", search(bound=bound | {"states": states}).headline)
         assert said
