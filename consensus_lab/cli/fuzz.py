@@ -32,6 +32,7 @@ from consensus_lab.check.unused_rules import unused_rules, warning
 from consensus_lab.check.watched_claims import watched
 from consensus_lab.cli import command_start_time, command_with_examples, fail, was_given
 from consensus_lab.cli.arguments import POSITIVE, SECONDS, SEED, coverage_option, target_with_cast
+from consensus_lab.cli.check import progress_text, shortening_text
 from consensus_lab.cli.lint import deterministic, refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage, refuse_a_bool
@@ -450,10 +451,18 @@ def print_failure(failed_run: FailedRun, passed_seed_count: int, *, shrink: bool
     failure = failed_run.failure
     cast = failed_run.campaign.cast
     refuse_a_bool(str(failure.error))  # An invariant that returns a bool is a mistake in the input, not a violation.
-    with deterministic():
+    with ProgressLine() as line, deterministic():
+
+        def show_progress(replayed: int) -> None:
+            line.show(shortening_text(replayed))
+
+        if shrink:
+            show_progress(0)
         # A later seed may fail in the same way but sooner, and a short run is much quicker to shrink.
         others = more_failures(failed_run.campaign, failure, failed_run.later_seeds) if shrink else []
-        finding = investigate(cast, failure, shrinks=shrink, others=others)
+        finding = investigate(
+            cast, failure, shrinks=shrink, others=others, on_progress=show_progress if shrink else None
+        )
     print_finding(finding, passed_seed_count, failed_run.schedule)
     if shortest:
         print_shortest(cast, failure, finding)
@@ -520,7 +529,8 @@ def print_shortest(cast: Cast, failure: Failure, finding: Finding) -> None:
     click.echo(in_clauses("\nSearching for the shortest failing run with at most these faults and timeouts ..."))
     exploration = searched(cast, finding, SHORTEST_SEARCH_SECONDS)
     invariants = cast.invariants or (NO_RULE_RAISES,)
-    verdict = exploration.judge(Always(invariants))
+    with ProgressLine() as line:
+        verdict = exploration.judge(Always(invariants), lambda progress: line.show(progress_text(progress)))
     click.secho(in_clauses(verdict.finding), bold=True)
     if verdict.story:
         with saving_traces_as(f"{finding.name}-shortest"):

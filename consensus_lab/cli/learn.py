@@ -24,6 +24,7 @@ from consensus_lab.cli.grade_report import (
 )
 from consensus_lab.cli.learn_reading import part_for_hints
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.grade import GraderFailed
@@ -489,7 +490,10 @@ def harm_command(lesson: str, named: str) -> None:
 
     book = open_workbook(lesson, tell)
     require_started(book)
-    harm = search_for_harm(book, book.lesson.exercise_named(named) if named else book.next)
+    exercise = book.lesson.exercise_named(named) if named else book.next
+    with ProgressLine() as line:
+        line.show(tr("Searching for a run in which your rule does harm …"))
+        harm = search_for_harm(book, exercise)
     print_lines(harm.sentence)
     if harm.error:
         print_lines(harm.error)

@@ -22,6 +22,7 @@ from consensus_lab.grading.originals import original_file
 from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import all_protocols
 from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.time_limit import rule_limit
@@ -118,8 +119,10 @@ def _check_steps(lesson: Lesson, steps: list[Step]) -> bool:
         return True
     click.echo("\nSteps")
     are_good = True
-    for step in steps:
-        problems = list(problems_of_step(lesson, step))
+    for done, step in enumerate(steps):
+        with ProgressLine(len(steps), with_time=False) as progress:
+            progress.show(step.name, done)
+            problems = list(problems_of_step(lesson, step))
         click.echo(f"  {'✗' if problems else '✓'} {step.name}")
         for problem in problems:
             click.echo(f"      {problem}")
@@ -189,15 +192,19 @@ def _prepare_turn(name: str, turn: Turn, with_pictures: bool) -> list[str]:
     """Store the missing runs of a turn, print its preview, and return its problems. Raises BadInput."""
     click.echo(f"Turn {name}")
     with rule_limit():
-        with writing(turn.path.parent):
-            for file in store_missing_runs(turn):
-                click.echo(f"Stored {file}")
+        with writing(turn.path.parent), ProgressLine() as progress:
+            progress.show(tr("Searching for the missing runs ..."))
+            stored_files = store_missing_runs(turn)
+        for file in stored_files:
+            click.echo(f"Stored {file}")
         # A stored run that does not fit the turn ends the preview. The problems below say what is wrong with it.
         with suppress(BadInput):
             for line in preview(turn, with_pictures):
                 click.echo(line)
         click.echo()
-        return list(problems_of_turn(turn))
+        with ProgressLine() as progress:
+            progress.show(tr("Searching for harm after the harmless moves ..."))
+            return list(problems_of_turn(turn))
 
 
 def _turn_result_lines(problems_by_turn: Mapping[str, list[str]]) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 import click
@@ -16,8 +17,10 @@ from consensus_lab.check.linearizability.timeline import as_text, svg_of
 from consensus_lab.check.linearizability.typed_answers import with_answers_of_model
 from consensus_lab.cli import as_bad_input, command_with_examples
 from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SECONDS, OutputFile, write
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.replay import beginning
 
 ENDINGS = {
@@ -70,12 +73,13 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
     source = history_named(target)
     object_model = chosen_model(target, source, model)
     counterexample = None  # the shortest part of the history that has no valid order
-    with as_bad_input(ValueError, where=f"{target}: "):
+    with ProgressLine() as line, as_bad_input(ValueError, where=f"{target}: "):
+        clock = clock_that_shows_progress(line)
         history = source.history
         if is_history(beginning(target)):  # In a run, by contrast, a strange answer is the fault of the protocol.
             history = with_answers_of_model(history, object_model.name)
-        verdict = judge(history, object_model, steps=steps, seconds=seconds, clock=time.monotonic)
-        meter = Meter(seconds=seconds, clock=time.monotonic)  # Shrinking gets a time limit of its own.
+        verdict = judge(history, object_model, steps=steps, seconds=seconds, clock=clock)
+        meter = Meter(seconds=seconds, clock=clock)  # Shrinking gets a time limit of its own.
         if verdict.offending:  # This part of the history is not linearizable.
             counterexample = minimise(verdict.offending, object_model, meter)
 
@@ -91,6 +95,18 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
             order = ", ".join(str(operation) for operation in part.order)
             click.echo(f"  {verdict.model.name_of(part.key)}: {order}")
     sys.exit(exit_code)
+
+
+def clock_that_shows_progress(line: ProgressLine) -> Callable[[], float]:
+    """Return the clock for a search. The search reads it at short intervals, which is the moment to redraw the line."""
+    start_time = time.monotonic()
+
+    def clock() -> float:
+        now = time.monotonic()
+        line.show(tr("Searching for a valid order: {seconds} s", seconds=int(now - start_time)))
+        return now
+
+    return clock
 
 
 def chosen_model(target: str, source: HistoryFile | ServedHistory, model_option: str | None) -> Model:

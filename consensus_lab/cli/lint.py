@@ -17,6 +17,7 @@ from consensus_lab.check.lint.targets import is_in_unused_class, lint, near, rea
 from consensus_lab.check.story import Disagreement
 from consensus_lab.cli import as_bad_input, command_with_examples
 from consensus_lab.cli.arguments import target_with_cast
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
@@ -45,7 +46,12 @@ def command(target: str, parameters: str) -> None:
             raise BadInput(f"the folder {target} has no exercise.py; 'consensus-lab learn start LESSON' creates one")
         target = os.path.normpath(os.path.join(target, "exercise.py"))
     cast_parameters = read_parameters(parameters)
-    findings = lint(target, cast_parameters)
+    with ProgressLine() as line:
+
+        def show_progress(runnable: str, done: int, total: int) -> None:
+            line.show(runnable.rpartition(".py:")[2], done, total)  # For FILE.py:NAME, the name is enough.
+
+        findings = lint(target, cast_parameters, show_progress)
     print_findings(findings)
     for name in untried(target, cast_parameters):
         click.echo(tr("{name} was read, but not run: no function 'cast' uses it", name=name))

@@ -394,6 +394,7 @@ def run_sweep(
         progress.show(f"{len(sweep.tally.failures):,} failed, {sweep.seconds:.0f} s", sweep.tally.done)
 
     with ProgressLine(total=sweep.tally.done + len(items)) as progress:
+        progress.show("", sweep.tally.done)  # The first result may take as long as a whole search.
         return sweep.run(items, batch=options["batch"], tell=on_progress)
 
 

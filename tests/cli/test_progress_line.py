@@ -4,6 +4,7 @@ import io
 import sys
 import threading
 from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 from click import unstyle
@@ -90,7 +91,33 @@ def test_a_sweep_shows_how_many_of_its_items_are_done(attach: Callable[[], Scree
     screen = attach()
     with pytest.raises(SystemExit, match="0"):
         main(["sweep", "seeds", "two-phase-commit", "--seeds", "3", "--workers", "1", "--batch", "1"])
-    assert all(part in unstyle(screen.getvalue()) for part in ("1/3", "3/3", "0 failed"))
+    assert all(part in unstyle(screen.getvalue()) for part in ("0/3", "1/3", "3/3", "0 failed"))
+
+
+def test_lint_shows_which_trial_is_running(attach: Callable[[], Screen], monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("consensus_lab.check.lint.targets.trial_elsewhere", lambda *_: [])
+    screen = attach()
+    with pytest.raises(SystemExit, match="0"):
+        main(["lint", "two-phase-commit", "--cast", "participants=1"])
+    assert all(part in unstyle(screen.getvalue()) for part in ("0/3", "2/3", "two-phase-commit"))
+
+
+@pytest.mark.parametrize(
+    ("line", "text"),
+    [
+        ("linearizable multi-paxos/two-leaders", "Searching for a valid order"),
+        ("check paxos --cast proposers=2,accept_quorum=1 --timeouts 0 --order walks", "Shortening the failing run"),
+        ("fuzz paxos --cast proposers=2,accept_quorum=1", "Shortening the failing run"),
+    ],
+)
+def test_a_search_says_what_it_is_doing(
+    line: str, text: str, attach: Callable[[], Screen], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.chdir(tmp_path)
+    screen = attach()
+    with pytest.raises(SystemExit, match=r"[01]"):
+        main(line.split())
+    assert text in unstyle(screen.getvalue())
 
 
 def test_a_bar_can_do_without_an_estimate_of_the_time(attach: Callable[[], Screen]):

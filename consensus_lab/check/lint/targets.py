@@ -13,7 +13,7 @@ import os
 import subprocess
 import sys
 import warnings
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from types import ModuleType
@@ -42,21 +42,35 @@ SECOND_INTERPRETER = "consensus_lab.check.lint.second_interpreter"
 Parameters = tuple[tuple[str, str], ...]
 
 
-def lint(target: str, parameters: Parameters = ()) -> list[Finding]:
+def lint(
+    target: str, parameters: Parameters = (), on_progress: Callable[[str, int, int], None] | None = None
+) -> list[Finding]:
     """Return all findings for a target: a protocol, a file, a class, a scenario or a trace. Raises BadInput.
 
-    The source is read first. Then each class that can run is tried out in simulated runs.
+    The source is read first. Then each class that can run is tried out in simulated runs, once in this interpreter and
+    once for each hash seed. Before each such trial, `on_progress` gets its target, and how many of all trials are done.
     """
     findings = read_only(target)  # what the source text shows, without running it
-    for runnable in playable(target):
+    runnables = list(playable(target))
+    trials_of_each = 1 + len(HASH_SEEDS)
+
+    def announce(index: int, trial_number: int) -> None:
+        if on_progress:
+            on_progress(runnables[index], index * trials_of_each + trial_number, len(runnables) * trials_of_each)
+
+    for index, runnable in enumerate(runnables):
+        announce(index, 0)
         with rule_limit():  # stops a rule that runs for too long
             trial = try_out(cast_of(runnable, parameters))
         findings += trial.findings
         # Two interpreters with different hash seeds reveal a dependence on the order of a set. That comparison says
         # nothing if the class already gives different results within this interpreter.
         if trial.repeats:  # each step had the same result when it was taken twice
-            first_steps, second_steps = (trial_elsewhere(runnable, parameters, seed) for seed in HASH_SEEDS)
-            findings += differences(first_steps, second_steps)
+            steps_by_seed = []
+            for trial_number, seed in enumerate(HASH_SEEDS, 1):
+                announce(index, trial_number)
+                steps_by_seed.append(trial_elsewhere(runnable, parameters, seed))
+            findings += differences(*steps_by_seed)
     return sorted_findings(findings)
 
 
