@@ -113,8 +113,9 @@ class Elector(Process):
         An observer must not reply with its vote. A voter would answer that reply, the
         observer would answer again, and so on.
 
-        ZooKeeper 3.9 lacks this check. There, an observer that has a leader, or is in a
-        later round, exchanges such replies with the voters until their election ends.
+        Judging by its source code, ZooKeeper 3.9 lacks this check. There, an observer
+        that has a leader, or is in a later round, would exchange such replies with the
+        voters until their election ends.
         """
         return ctx.me in self.quorum.members
 
@@ -262,8 +263,9 @@ class Elector(Process):
 
         If either sender is still looking, their votes and rounds must be equal. If both
         have a leader, only that leader and its peerEpoch must be, because they may have
-        found it in different rounds, or with different zxids. (ZooKeeper 3.9 does not
-        even compare peerEpoch if both are in this server's round.)
+        found it in different rounds, or with different zxids. (The source code of
+        ZooKeeper 3.9 does not even compare peerEpoch if both are in this server's
+        round.)
         """
         if State.LOOKING in (one.state, other.state):
             return (one.vote, one.election_epoch) == (other.vote, other.election_epoch)

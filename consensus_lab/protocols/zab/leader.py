@@ -188,9 +188,9 @@ class Leader(Primary):
         """Forget what a learner acknowledged on an earlier connection.
 
         The leader may now tell the learner to truncate those proposals, and the learner
-        will acknowledge them again later. Apache's leader still counts the first ACK.
-        If it commits on that basis and both servers then crash, an acknowledged write
-        may not be on any surviving disk.
+        will acknowledge them again later. Judging by its source code, Apache's leader
+        still counts the first ACK. If it commits on that basis and both servers then
+        crash, an acknowledged write may not be on any surviving disk.
         """
         for acks in self.outstanding.values():
             acks.discard(learner)

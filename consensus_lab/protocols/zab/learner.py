@@ -161,8 +161,8 @@ class Learner(Server):
         """Truncate the log, on disk first. A snapshot cannot be truncated, so in that
         case another one is needed (ZOOKEEPER-1549).
 
-        ZooKeeper 3.9 cuts the log, loads the same snapshot again with all that is in
-        it, and goes on.
+        Judging by its source code, ZooKeeper 3.9 cuts the log, loads the same snapshot
+        again with all that is in it, and goes on.
         """
         # `base` is the snapshot with which the history begins.
         if trunc.zxid < self.history.base.zxid:

@@ -382,7 +382,8 @@ class ReconfigPeer(Peer):
 
         A learner that joins a running epoch may get a configuration that is still only
         proposed. Its transaction has then arrived already, and it becomes active with
-        its commit instead of with UPTODATE. (In ZooKeeper 3.9 it is active at once.)
+        its commit instead of with UPTODATE. (Judging by its source code,
+        ZooKeeper 3.9 activates it at once.)
         """
         outstanding = self._uncommitted_configurations()
         only_proposed = self._waits_for_commit(proposed.configuration)
@@ -441,7 +442,8 @@ class ReconfigPeer(Peer):
         The candidate may need this server for the quorum of a proposed configuration,
         of which this server has not heard. It will not move up to this server's round,
         because this server's notifications name nobody. So this server goes back to the
-        candidate's round. (In ZooKeeper 3.9 both wait until one of them restarts.)
+        candidate's round. (Judging by the source code of ZooKeeper 3.9, both would wait
+        there until one of them restarts.)
         """
         is_voter = heard.vote.candidate in self.quorum.members
         is_candidacy = heard.state is State.LOOKING and is_voter

@@ -7,8 +7,8 @@ transaction that comes back answers the oldest waiting request of its session.
 
 If a client moves here, the leader refuses any request that the client's previous server
 forwards later. A client that restarts its xids on each connection may then lose this
-connection, too, because the refusal may have the xid of its new request. Apache's
-server does the same.
+connection, too, because the refusal may have the xid of its new request. Judging by
+its source code, Apache's server does the same.
 
 (Apache: FollowerZooKeeperServer.java, FollowerRequestProcessor.java,
 CommitProcessor.java, LearnerSessionTracker.java.)

@@ -2,7 +2,8 @@
 
 All code with sockets, files, clocks and threads is in this package. `zookeeper.core` decides what a request does.
 
-The manual lists the main differences from Apache's server. These smaller ones are also intended:
+The manual lists the main differences from Apache's server. The smaller ones below are also intended. Most of what
+they say about Apache's server rests on reading its source code, and our tests don't check it on a running server.
 
 - If a system property has an invalid value, both servers fall back to the default, but ours also reports this in its
   log. The exact spelling matters: only `forceSync=no` turns off fsync, and only `skipACL=yes` turns off access control.

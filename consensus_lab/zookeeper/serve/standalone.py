@@ -432,7 +432,8 @@ class Standalone:
     async def restore(self, snapshot: bytes) -> int:
         """Replace the database by a snapshot. Returns the last zxid; new zxids continue after it. Raises SnapshotError.
 
-        Apache's server loses the restored state at a restart. Here the snapshot is on disk before any client is served.
+        Judging by its source code, Apache's server loses the restored state at a restart. Here the snapshot is on disk
+        before any client is served.
         """
         began = time.monotonic()
         database = restore(snapshot, zxid=0, tree=self._new_tree())  # the zxid is in a file's name, which we lack

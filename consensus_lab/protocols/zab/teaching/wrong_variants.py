@@ -616,7 +616,7 @@ class CountsAcksOfAnEarlierConnection(Peer):
     """the leader counts an ACK for a proposal that it has since told the follower to
     cut off
 
-    Apache's leader does that, too.
+    Judging by its source code, Apache's leader does that, too.
     """
 
     def forget_acks(self, learner: Address) -> None:

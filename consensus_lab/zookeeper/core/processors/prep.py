@@ -276,8 +276,8 @@ class PrepRequestProcessor:
         """Delete a container or a TTL node, unless it has children again.
 
         Usually the server itself sends this request, but a client may send it, too.
-        Apache's server then lets any client delete the node. Here the parent's ACL must
-        allow it, as for any deletion.
+        Judging by its source code, Apache's server then lets any client delete the
+        node. Here the parent's ACL must allow it, as for any deletion.
         """
         parent = self._parent_for_delete(asked.path)
         if request.connection is not None:  # a client has sent it

@@ -156,8 +156,8 @@ def read_epochs(folder: DataDir, last: int) -> tuple[int, int]:
     `last` is the server's last zxid. Its epoch stands in for a missing file.
 
     The current epoch may be older than that of `last`: a learner that is brought up to date writes the history first,
-    and may be killed before it writes the epoch. It then votes with the older epoch. (Apache's server refuses to
-    start.)
+    and may be killed before it writes the epoch. It then votes with the older epoch. (Judging by its source code,
+    Apache's server refuses to start.)
     """
     epoch_of_last = last >> EPOCH_SHIFT
     accepted = _read_epoch(folder.snapshot_dir / ACCEPTED, default=epoch_of_last)

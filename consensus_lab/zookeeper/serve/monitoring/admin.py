@@ -31,8 +31,8 @@ if TYPE_CHECKING:
 RATE_INTERVAL_UNITS = {"restore": 1e-3, "snapshot": 1e-6}
 """For each command, the unit of admin.rateLimiterIntervalInMS, in seconds.
 
-Apache's server counts that number in microseconds for a snapshot, so there the default is 0.3 s and not 5 minutes. This
-server does the same: a backup script that works with Apache's server must work here, too.
+Judging by its source code, Apache's server counts that number in microseconds for a snapshot, so there the default is
+0.3 s and not 5 minutes. This server does the same: a backup script that works with Apache's server must work here, too.
 """
 
 

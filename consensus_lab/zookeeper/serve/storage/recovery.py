@@ -1,8 +1,9 @@
 """Restores a server's state at startup: reads the newest complete snapshot, and replays the log over it.
 
-If a log file ends too early, Apache's server continues with the next file. Here a transaction that is missing between
-two others is an error, and the server does not start, because the transaction may have been acknowledged. The same
-holds for a transaction of which only the snapshot contains a part. (Apache: FileTxnSnapLog.java.)
+Judging by its source code, Apache's server continues with the next file if a log file ends too early. Here a
+transaction that is missing between two others is an error, and the server does not start, because the transaction may
+have been acknowledged. The same holds for a transaction of which only the snapshot contains a part. (Apache:
+FileTxnSnapLog.java.)
 """
 
 from __future__ import annotations
