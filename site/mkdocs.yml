@@ -238,12 +238,12 @@ nav: # "Next" follows lessons/path.toml, and elsewhere this order. The build put
       - Lectures:
           - Overview: lectures.md
   - ZooKeeper manual:
-      - Test your own program: testing.md
-      - The test fixtures: fixtures.md
-      - The client's API: client-api.md
-      - Porting from kazoo: from-kazoo.md
       - Running a server: zookeeper.md
       - Running an ensemble: ensemble.md
       - Operating an ensemble: operating.md
       - Server settings and limits: server-reference.md
+      - Test your own program: testing.md
+      - The test fixtures: fixtures.md
+      - The client's API: client-api.md
+      - Porting from kazoo: from-kazoo.md
       - Names in Apache's source: apache-names.md

@@ -1,6 +1,7 @@
 # The index of the Chinese edition: each chapter with the terms that it explains. A search for one of them gives this
-# chapter first, however often other pages use the word. Other spellings of a term stand beside it.
-install: [安装]
+# chapter first, however often other pages use the word. Other spellings of a term stand beside it. The commands are
+# the same as in the English index.
+install: [安装, consensus-lab site, consensus-lab python, consensus-lab pytest, make serve, make lab, uv tool]
 figures: [图例]
 distribution: [集中式, 通信异常, 节点故障, 网络分区, 脑裂, 裂脑, 三态, 两军问题, 两将军问题, 故障检测器, CAP, 可用性, 分区容错性, BASE, 基本可用, 软状态, 最终一致性, 分布式架构, 两种架构]
 finding-a-bug: [调试, 排查错误, 反例, 模糊测试, 模型检查]
@@ -32,3 +33,11 @@ inside-the-client: [ClientCnxn, SendThread, EventThread, HostProvider, Chroot, P
 wire: [序列化, Jute, 通信协议]
 zookeeper-inside: [请求处理链, 分桶, 会话激活, SessionTracker, 服务端会话, 会话超时检查]
 disk: [服务器启动, QuorumPeer, DataTree, ZKDatabase, 事务日志, 预写日志, WAL, 预分配, 快照, 单机版, 集群版, 预启动, 数据与存储, 内存数据, 文件存储, 日志写入]
+zookeeper: [运行 ZooKeeper, 启动 ZooKeeper, 运行服务器, 启动服务器, 运行 ZooKeeper 节点, 启动 ZooKeeper 节点, consensus-lab zk serve]
+ensemble: [consensus-lab zk show, consensus-lab zk ensemble]
+screen: [consensus-lab play]
+in-the-terminal: [consensus-lab learn, consensus-lab learn pack]
+your-own-protocol: [consensus-lab new protocol]
+checking: [consensus-lab check]
+publishing: [mkdocs serve]
+measurements: [make test]

@@ -1,7 +1,7 @@
 """What the build contributes to the site's search. The ranking itself happens in the browser (`player/search/`).
 
-`site/search.en.yml` and `site/search.zh.yml` list the terms that each chapter explains. They reach the search index as
-the tags of that chapter, together with its question from `site/map.yml`.
+`site/search.en.yml` and `site/search.zh.yml` list the terms that each chapter explains, and the commands that each
+manual explains. They reach the search index as the tags of that page, together with its question from `site/map.yml`.
 """
 
 from __future__ import annotations

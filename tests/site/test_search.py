@@ -1,5 +1,6 @@
 """A search for a term finds the chapter that explains it first, and a question finds a section that answers it."""
 
+import re
 from urllib.parse import urlsplit
 
 import pytest
@@ -86,6 +87,28 @@ QUESTIONS = {
     },
 }
 """Questions in a learner's words, each with a section that answers it. The last is a chapter's question on the map."""
+RUNNING_A_SERVER = {
+    "en": ("how do I run the ZooKeeper node", "run zookeeper", "how to start zookeeper", "start the server"),
+    "zh": ("启动 ZooKeeper", "运行 ZooKeeper", "怎么启动 ZooKeeper 节点"),
+}
+MANUAL_BY_COMMAND = {
+    "make serve": "install",
+    "make lab": "install",
+    "make test": "measurements",
+    "mkdocs serve": "publishing",
+    "uv tool": "install",
+    "consensus-lab site": "install",
+    "consensus-lab play": "screen",
+    "consensus-lab learn": "in-the-terminal",
+    "consensus-lab new protocol": "your-own-protocol",
+    "consensus-lab zk show": "ensemble",
+    "consensus-lab zk serve": "zookeeper",
+    "consensus-lab check": "checking",
+    "consensus-lab pytest": "install",
+    "consensus-lab python": "install",
+}
+"""The page that explains each command of the README, whatever arguments follow it."""
+COMMAND = re.compile(r"(?:^|`)((?:consensus-lab|make|mkdocs|uv) [^`#\n]+)", re.MULTILINE)
 SAME_STEM = (
     ("elect", "elected", "elections"),
     ("commit", "commits", "committed", "committing"),
@@ -158,6 +181,28 @@ def test_a_question_finds_its_section_among_the_first_three(browser, address, si
     found = {question: first_sections(browser, question) for question in QUESTIONS[language]}
     missed = {question: shown for question, shown in found.items() if QUESTIONS[language][question] not in shown}
     assert missed == {}
+
+
+def manual_of_each_command_in_the_readme() -> dict[str, str]:
+    manuals = {}
+    for line in COMMAND.findall((SOURCES.parent / "README.md").read_text("utf-8")):
+        pages = [page for command, page in MANUAL_BY_COMMAND.items() if line.startswith(command)]
+        assert pages, f"add '{line}' to MANUAL_BY_COMMAND, and to site/search.en.yml and site/search.zh.yml"
+        manuals[line.strip()] = pages[0]
+    assert "consensus-lab play paxos/duel" in manuals
+    return manuals
+
+
+@pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
+def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(browser, address, language, folder):
+    wanted = dict.fromkeys(RUNNING_A_SERVER[language], "zookeeper")
+    wanted |= MANUAL_BY_COMMAND | manual_of_each_command_in_the_readme()
+    wanted |= {"check": "checking", "zk show": "ensemble"}  # without the name of the program
+    open_search(browser, f"{address}{folder}reading.html")
+    found = {query: first_page(browser, query).rpartition("/")[2].removesuffix(".html") for query in wanted}
+    assert found == wanted
+    assert first_sections(browser, "zk show")[0] == "ensemble#watch-an-ensemble-at-work"
+    assert "in-the-terminal#with-pytest" in first_sections(browser, "pytest lessons/03_paxos")
 
 
 def test_how_a_query_is_read_and_its_results_are_shown(browser, address):

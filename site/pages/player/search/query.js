@@ -14,7 +14,8 @@
  * @property {string[]} pairs Words that a fitting section may have next to each other, as phrases.
  * @property {boolean} isName Whether the whole query is one name, such as PersistentNode, step_down or java.env.
  * @property {string[]} quoted The phrases in quotation marks, which a result must contain.
- * @property {import("./sections.js").Page} [chapter] The page that explains the query, if the whole query is a term.
+ * @property {import("./sections.js").Page} [chapter] The page that explains the query, if that is a term or a command.
+ * @property {string} [command] That command as a phrase, without its arguments.
  * @property {string} [completion] The most frequent word that begins with the last word, if that is unfinished.
  */
 (function (search) {
@@ -24,8 +25,8 @@
   const THROWN = /KeeperException[.$](\w+Exception)\b|KeeperErrorCode = (\w+)/;
   /** The client's table of errors has all of Java's names. */
   const PAGE_OF_EXCEPTIONS = "client-api.html";
-  /** "What is consensus?" asks for the term between these words. */
-  const AROUND_A_TERM = /^(?:what(?: is|'s| are) (?:an? |the )?|什么是)|(?:是什么)?[?？]?$/gi;
+  /** "What is consensus?" and "How do I start ZooKeeper?" ask for the term between these words. */
+  const AROUND_A_TERM = /^(?:what(?: is|'s| are) (?:an? |the )?|how (?:do I|to) |什么是|怎么|怎样|如何)|(?:是什么)?[?？]?$/gi;
   const QUOTED = /["“]([^"“”]+)["”]/g;
   const NAME = /^[\w.]*(?:[a-z][A-Z]|\w[_.]\w)[\w.()]*$/;
   const BETWEEN_PARTS_OF_A_NAME = /_+|(?<=[a-z])(?=[A-Z])/;
@@ -92,6 +93,8 @@
       if (!isException && !this.chapterFor(text)) text = this.spelling.corrected(text);
       let chapter = this.chapterFor(text);
       if (chapter) text = text.replace(AROUND_A_TERM, "");
+      const command = chapter ? undefined : this.commandIn(text);
+      if (command) chapter = this.course.pages.find(({ commands }) => commands.includes(command));
       if (isException) chapter ??= this.course.pages.find(({ location }) => location === PAGE_OF_EXCEPTIONS);
 
       const words = this.wordsIn(search.tokensOf(text).slice(0, MOST_TOKENS));
@@ -110,6 +113,7 @@
         isName: NAME.test(text) && !search.synonyms.has(search.phraseIn(text)),
         quoted,
         chapter,
+        command,
         completion,
       };
     }
@@ -118,6 +122,20 @@
     chapterFor(text) {
       const term = search.phraseIn(text.replace(AROUND_A_TERM, ""));
       return this.chapterByTerm.get(withoutSpaces(term));
+    }
+
+    /**
+     * Return the longest of the manuals' commands that a text asks for, as a phrase. A reader may leave out the name of
+     * our program, as in "zk show". With that name, arguments may follow, as in "consensus-lab play paxos/duel".
+     * @param {string} text
+     * @returns {string | undefined}
+     */
+    commandIn(text) {
+      const phrase = search.phraseIn(text);
+      const withProgram = search.phraseIn(`consensus-lab ${text}`);
+      const commands = this.course.pages.flatMap((page) => page.commands);
+      const fitting = commands.filter((command) => command === withProgram || phrase.startsWith(command));
+      return fitting.sort((one, other) => other.length - one.length)[0];
     }
 
     /**

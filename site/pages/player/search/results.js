@@ -87,13 +87,17 @@
   /**
    * Return the place where a chapter explains a term: the first section that has it in its heading, or else the first
    * that uses it outside code. If the chapter spells the term differently, return the chapter's best section.
+   * A command also counts inside code, because that is where a manual introduces it.
    * @param {Page} chapter
-   * @param {string} term
+   * @param {Query} query
    * @param {Hit[]} hits
    * @returns {Hit}
    */
-  function explanationOf(chapter, term, hits) {
-    const hasTerm = (/** @type {import("./sections.js").Sentence} */ { phrase, isCode }) => !isCode && phrase.includes(term);
+  function explanationOf(chapter, query, hits) {
+    const term = query.command ?? query.phrase;
+    const hasTerm = (/** @type {import("./sections.js").Sentence} */ { phrase, isCode }) => {
+      return phrase.includes(term) && (!isCode || Boolean(query.command));
+    };
     const sections = chapter.sections.filter(({ isFigure }) => !isFigure);
     const section =
       sections.find(({ title }) => title.includes(term)) ??
@@ -146,7 +150,7 @@
       const { hits: ranked, unknown } = ranking.rank(query);
       let hits = ranked;
       if (query.chapter?.sections.length) {
-        const first = explanationOf(query.chapter, query.phrase, ranked);
+        const first = explanationOf(query.chapter, query, ranked);
         hits = [first, ...ranked.filter(({ section }) => section !== first.section)];
       }
       return { items: groupedByPage(hits, query.keywords, unknown), suggest: query.completion ? [query.completion] : [] };

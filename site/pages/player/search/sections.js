@@ -5,13 +5,15 @@
  * @property {string} location
  * @property {string} title
  * @property {string} text HTML with only a few kinds of elements.
- * @property {string[]} [tags] The terms that a chapter explains (site/search.*.yml), and its question (site/map.yml).
+ * @property {string[]} [tags] The terms and commands that a page explains (site/search.*.yml), and its question
+ *   (site/map.yml).
  *
  * @typedef {object} Page
  * @property {string} location
  * @property {string} heading
  * @property {string} title The heading as a phrase (see words.js).
- * @property {string[]} terms The terms that it explains, as phrases. Only chapters have any.
+ * @property {string[]} terms The terms that it explains, as phrases. A page that has any is ranked as a chapter.
+ * @property {string[]} commands The commands that it explains, such as "consensus-lab zk show", as phrases.
  * @property {Section[]} sections
  *
  * @typedef {object} Section
@@ -42,6 +44,7 @@
   const END_OF_SENTENCE = /(?<=[.?!]["”)]?)\s+|(?<=[。？！])/;
   const DEFINED_TERM = /(?<=\b(?:called|known as)\s+)(?:[\w-]+\s*){1,3}|(?<=称为|称作|叫作|叫做)[\p{L} -]{1,8}/gu;
   const QUESTION = /[?？]$/;
+  const COMMAND = /^(?:consensus-lab|make|mkdocs|uv) /;
   /** @type {Record<string, string>} */
   const ESCAPED = { "&lt;": "<", "&gt;": ">", "&amp;": "&", "&quot;": '"', "&#x27;": "'" };
   /** After reading this many entries, we let the browser handle the keys that the reader has pressed meanwhile. */
@@ -83,9 +86,10 @@
       const heading = plainText(titleHtml).trim();
       const title = search.phraseIn(heading);
       const [file] = location.split("#");
-      const terms = tags.filter((tag) => !QUESTION.test(tag)).map(search.phraseIn);
+      const terms = tags.filter((tag) => !QUESTION.test(tag) && !COMMAND.test(tag)).map(search.phraseIn);
+      const commands = tags.filter((tag) => COMMAND.test(tag)).map(search.phraseIn);
       /** @type {Page} */
-      const page = pages.get(file) ?? { location: file, heading, title, terms, sections: [] };
+      const page = pages.get(file) ?? { location: file, heading, title, terms, commands, sections: [] };
       pages.set(file, page);
       // The top of a chapter has no text, because its introduction is a section with the same heading.
       if (location === file && !html) continue;
