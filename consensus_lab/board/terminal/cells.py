@@ -72,7 +72,7 @@ class Cells:
         chips = {key: self.grid.cells.get((row, key)) for key in self.shown}
         news = [key for key, chip in chips.items() if chip and chip.new and chip.look in looks]
         if news:
-            pointer = Span(f" ◂ {tr('new')} ", bold=True)
+            pointer = Span(f" {tr('◂ new')} ", bold=True)
             self.canvas.write_if_unused(self.places[news[-1]].right, self.rows.lanes[row], pointer)
 
     def _draw_row(self, row: str) -> None:
