@@ -439,6 +439,8 @@ def _checked_chips_around_body(board: Board) -> Iterator[Chip]:
         _require_type(phases, Phases, "the phases of a board must be")
         if any(index not in range(len(phases.names)) for index in (phases.current, *phases.elsewhere.values())):
             raise ValueError(f"a phase must be given by its index in {phases.names!r}")
+        if phases.messages and len(phases.messages) != len(phases.names):
+            raise ValueError(f"the messages of the phases must be one set of names for each of {phases.names!r}")
         yield from map(Chip, phases.names)
         yield Chip(phases.meaning, topic=phases.topic)
     if board.thought is not None:

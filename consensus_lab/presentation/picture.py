@@ -285,6 +285,8 @@ class Phases(NamedTuple):
     topic: str = ""
     # The names of the messages and timers that end the current phase. The round that shows them still belongs to it.
     answers: frozenset[str] = frozenset()
+    # For each phase, the names of its messages. A sequence diagram draws them under its heading, however late they are.
+    messages: tuple[frozenset[str], ...] = ()
 
 
 class Thought(NamedTuple):

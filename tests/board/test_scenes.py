@@ -279,6 +279,7 @@ def test_a_timer_that_has_just_been_set_looks_full():
         ({"standings": {"a": Standing(facts=Chip("x"))}}, "not a single Chip"),
         ({"standings": {"a": Standing(tally=Tally("", ("a",), ("b",), 1, False))}}, "none of its members"),
         ({"phases": Phases(("one",), 1)}, "by its index"),
+        ({"phases": Phases(("one", "two"), 0, messages=(frozenset({"Ping"}),))}, "one set of names for each"),
         ({"thought": "hm"}, "must be a Thought"),
         ({"details": "term"}, "set of topics"),
         ({"body": Grid(NODES, {}, {}, groups=(Group(1, ("a",), Chip()),))}, "in no rows and column"),

@@ -7,6 +7,7 @@ participant would do if it were left alone.
 from __future__ import annotations
 
 from collections.abc import Set
+from functools import partial
 from itertools import chain
 
 from consensus_lab.kernel import Address, Decision, View
@@ -82,6 +83,12 @@ RECORD = "record"
 """The topic of the PreCommit on a crashed coordinator's disk."""
 STUCK = "stuck"
 """The topic of a backup whose reports allow neither outcome."""
+MESSAGES_BY_PHASE = (
+    two_phase.VOTES | {"CanCommit"},
+    frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"}),
+    two_phase.DECIDING,
+)
+"""A backup's election and its questions are not listed: they can come in any phase."""
 
 # The names of the messages that each tally is about.
 _CONFIRMING = frozenset({"PreCommit", "PreAck", "PreAbort", "PreAbortAck"})
@@ -306,20 +313,21 @@ def _phases(view: View) -> Phases:
     has_quorums = any(isinstance(process, QuorumParticipant) for process in processes)
     second_name = tr("2. get a quorum") if has_quorums else tr("2. precommit")
     names = (tr("1. vote"), second_name, tr("3. decide"))
+    strip = partial(Phases, names, topic=two_phase.PHASES, messages=MESSAGES_BY_PHASE)
     # A participant that aborts without having voted yes has only voted no.
     deciders = [view.cast.processes[node] for node, _ in view.decisions]
     has_ended_voting = any(isinstance(process, Coordinator) for process in deciders)
     if has_ended_voting or _decisions_of_yes_voters(view):
-        return Phases(names, 2, tr("commit or abort"), topic=two_phase.PHASES)
+        return strip(2, tr("commit or abort"))
     journals = [view.journal(node) for node in view.cast.addresses]
     if any(isinstance(record, m.PreCommit | m.PreAbort) for record in chain(*journals)):
         meaning = tr("announce that all said yes")
         if has_quorums:
             meaning = tr("for commit or for abort")
         answers = frozenset({"PreAck", "PreAbortAck"})
-        return Phases(names, 1, meaning, topic=two_phase.PHASES, answers=answers)
+        return strip(1, meaning, answers=answers)
     meaning = tr("can everybody commit?")
-    return Phases(names, 0, meaning, topic=two_phase.PHASES, answers=two_phase.VOTES)
+    return strip(0, meaning, answers=two_phase.VOTES)
 
 
 def _decisions_of_yes_voters(view: View) -> list[Decision]:

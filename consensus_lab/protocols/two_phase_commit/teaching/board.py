@@ -6,6 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 
 from consensus_lab.kernel import CLIENT, Address, Process, View
 from consensus_lab.kernel.context import Force, Send
@@ -67,6 +68,7 @@ from consensus_lab.protocols.two_phase_commit.variants import (
 )
 
 __all__ = [
+    "DECIDING",
     "PHASES",
     "VOTES",
     "WORDING",
@@ -79,6 +81,8 @@ __all__ = [
 
 VOTES = frozenset({"Yes", "No"})
 """The names of the answers that end the first phase."""
+DECIDING = frozenset({"Commit", "Abort", "Ack", "DecisionRequest"})
+"""The names of the messages of the last phase."""
 
 # No story is about these messages while they are in flight.
 _LINGERING = frozenset({"Ack", "DecisionRequest", "Prepare", "Accepted"})
@@ -195,10 +199,12 @@ def _has_no_record(view: View, me: Address) -> bool:
 def _phases(view: View) -> Phases:
     """The second phase begins when a coordinator has decided."""
     names = (tr("1. vote"), tr("2. decide"))
+    messages = (VOTES | {"VoteRequest"}, DECIDING)
+    strip = partial(Phases, names, topic=PHASES, messages=messages)
     processes = view.cast.processes
     if any(processes[node].role != "participant" for node, _ in view.decisions):
-        return Phases(names, 1, tr("everybody does the same"), topic=PHASES)
-    return Phases(names, 0, tr("can everybody commit?"), topic=PHASES, answers=VOTES)
+        return strip(1, tr("everybody does the same"))
+    return strip(0, tr("can everybody commit?"), answers=VOTES)
 
 
 def _note_on_crashed_coordinator(

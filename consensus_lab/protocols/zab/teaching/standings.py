@@ -39,6 +39,14 @@ LAST_MESSAGES: Mapping[ZabState, tuple[type, ...]] = {
     ZabState.DISCOVERY: (m.LEADERINFO, m.ACKEPOCH),
 }
 """The messages and timers that end a phase. Their picture still belongs to it."""
+WRITES = frozenset({"PROPOSAL", "ACK", "COMMIT", "INFORM"})
+"""The names of the messages that replicate a write. They also serve to catch up."""
+MESSAGES_BY_PHASE = (
+    frozenset({"Notification"}),
+    frozenset({"FOLLOWERINFO", "OBSERVERINFO", "LEADERINFO", "ACKEPOCH"}),
+    WRITES | {"DIFF", "TRUNC", "SNAP", "NEWLEADER", "UPTODATE"},
+    WRITES | {"REQUEST", "SYNC", "COMMITANDACTIVATE", "INFORMANDACTIVATE"},
+)
 RIVALS = "rivals"
 """The topic of a story in which two servers believe that they lead."""
 
@@ -295,7 +303,13 @@ def _strip(current: ZabState, elsewhere: Mapping[Address, int]) -> Phases:
     index = PHASES.index(current)
     answers = frozenset(kind.__name__ for kind in LAST_MESSAGES.get(current, ()))
     return Phases(
-        names, index, meanings[index], elsewhere, topic="phases", answers=answers
+        names,
+        index,
+        meanings[index],
+        elsewhere,
+        topic="phases",
+        answers=answers,
+        messages=MESSAGES_BY_PHASE,
     )
 
 
