@@ -14,7 +14,7 @@ An author's plan was made for a small, finished figure. So it chooses only the o
 from __future__ import annotations
 
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from statistics import mean
 from typing import NamedTuple
 
@@ -25,8 +25,8 @@ from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, folding, lanes_with_nouns
 from consensus_lab.board.stills.compared import compared_numbers
 from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
-from consensus_lab.board.stills.outcomes import with_outcomes
-from consensus_lab.board.stills.rounds import RoundEvents, phases_of
+from consensus_lab.board.stills.outcomes import is_blocking, with_outcomes
+from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.style import role_of
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected
@@ -53,8 +53,7 @@ class Section(NamedTuple):
     events: list[StillEvent]
     summary: str = ""  # stands for the events that are left out
     is_exchange: bool = False  # many messages cross, so each broadcast gets one row, whenever its copies arrive
-    phase_of_summary: str = ""
-    phase_of_events: str = ""  # A fold may begin in one phase, and have its arrows in a later one.
+    folded: Sequence[StillEvent] = ()  # the messages for which the summary stands
     topic: str = ""  # what the summary is about, if one line may stand for several rounds in a row with this topic
 
 
@@ -70,7 +69,8 @@ class GrowingStill:
         self._follows_script = follows_script
         self._planned = planned
         self._events_by_round: dict[int, list[StillEvent]] = {}
-        self._sections: dict[tuple[int, bool, tuple[tuple[int, Address], ...]], Section] = {}
+        self._sections: dict[Hashable, Section] = {}
+        self._stranded_by_round: dict[int, list[StillEvent]] = {}
         self.lanes = _lanes_in_order(deck.start.cast, list(planned.lanes) if planned else [])
 
     def is_of(self, deck: Deck, follows_script: bool, details: bool) -> bool:
@@ -98,27 +98,78 @@ class GrowingStill:
         self.events.catch_up()
         crashes = self.events.crashes_in(at, current)
         crashed = {node for _, node in crashes}
-        key = (at, at == current, crashes)
+        stranded = [event for event in self._stranded(current) if self.events.round_of[event.step] == at]
+        key = (at, at == current, crashes, tuple(event.serial for event in stranded))
         if key not in self._sections:
             section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
-            section = section._replace(events=sorted([*section.events, *self._departures(at, crashes)], key=rank_of))
+            events = [event for event in section.events if not is_blocking(event)]  # see `blocked_below`
+            departures = self._departures(at, crashes, stranded)
+            section = section._replace(events=sorted([*events, *departures], key=rank_of))
             if at == current:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
                 section = self._without_events(at, at == current)
-            of_summary, of_events = phases_of(self.deck, at, section.events)
-            self._sections[key] = section._replace(phase_of_summary=of_summary, phase_of_events=of_events)
+            self._sections[key] = section
         return self._sections[key]
 
-    def _departures(self, at: int, crashes: Sequence[tuple[int, Address]]) -> list[StillEvent]:
-        """Marks for the messages of a round that outlive their sender. It must not seem to send while it is down."""
-        marks: dict[tuple[Address, str], StillEvent] = {}  # one for all copies of a broadcast
+    def blocked_below(self, at: int, current: int) -> list[StillEvent]:
+        """The marks "blocked" that stand below all arrows of the round `at`, while the viewer is at `current`.
+
+        A node is blocked by the vote that it has sent, so its mark must not stand above that vote. It moves down past
+        the rounds that only lose old messages. If the vote is still not drawn by then, another mark names it.
+        """
+        if at < current and self._only_loses(at + 1, current):
+            return []
+        marks: list[StillEvent] = []
+        for earlier in range(at, max(at - RECENT_ROUNDS, 0), -1):
+            marks += filter(is_blocking, self._all_events(earlier))
+            if not self._only_loses(earlier, current):
+                break
+        if not marks:
+            return []
+        # These marks share a row, below all else that has happened by the end of the round.
+        end = self.deck.cursor_of(at)
+        blocked = {mark.lane: mark._replace(step=end) for mark in marks}
+        drawn = {_route_of(event) for event in self.in_flight(at)} if at == current else set()
+        marked = {event.serial for event in self._stranded(current)}
+        flying = [event for event in self.events.in_flight(at) if event.serial not in marked]
+        sent = [self._worded(event, at) for event in flying if event.lane in blocked]
+        undrawn = [event for event in sent if not event.routine and _route_of(event) not in drawn]
+        reminders = dict.fromkeys((event.lane, tr("has sent {message}", message=event.text)) for event in undrawn)
+        return [*(StillEvent("value", end, lane, text, text) for lane, text in reminders), *blocked.values()]
+
+    def _only_loses(self, at: int, current: int) -> bool:
+        """Whether a round draws nothing but the loss of messages that were sent before it."""
+        events = self.section(at, current).events
+        round_of = self.events.round_of
+        return bool(events) and all(event.fate == "lost" and round_of[event.step] < at for event in events)
+
+    def _stranded(self, at: int) -> list[StillEvent]:
+        """The messages that are on their way to a crashed node after a round, and have no arrow."""
+        if at not in self._stranded_by_round:
+            machines = self.deck.world(at).machines
+            down = {node for node, machine in machines.items() if not machine.up}
+            flying = self.events.in_flight(at) if down and not self.events.is_recording else []
+            waiting = [event for event in flying if event.to in down]
+            drawn = {event.serial for event in self.in_flight(at)} if waiting else set()
+            self._stranded_by_round[at] = [event for event in waiting if event.serial not in drawn]
+        return self._stranded_by_round[at]
+
+    def _departures(
+        self, at: int, crashes: Sequence[tuple[int, Address]], stranded: Sequence[StillEvent]
+    ) -> list[StillEvent]:
+        """Marks for the messages of a round that outlive their sender or their receiver.
+
+        A node must not seem to send while it is down, or to be silent because its receiver is down.
+        """
+        flying = list(stranded)
         for crash_round, node in crashes:
-            flying = [event for event in self.events.in_flight(crash_round) if event.lane == node and not event.routine]
-            for event in flying:
-                if self.events.round_of[event.step] == at and not self._passing([event], at):
-                    text = tr("sends {message}", message=self._worded(event, at).text)
-                    marks[node, text] = StillEvent("departure", event.step, node, text, text)
+            flying += [event for event in self.events.in_flight(crash_round) if event.lane == node]
+        marks: dict[tuple[Address, str], StillEvent] = {}  # one for all copies of a broadcast
+        for event in flying:
+            if self.events.round_of[event.step] == at and not event.routine and not self._passing([event], at):
+                text = tr("sends {message}", message=self._worded(event, at).text)
+                marks[event.lane, text] = StillEvent("departure", event.step, event.lane, text, text)
         return list(marks.values())
 
     def _without_events(self, at: int, is_current: bool) -> Section:
@@ -141,29 +192,26 @@ class GrowingStill:
     def in_flight(self, at: int) -> list[StillEvent]:
         """The messages to draw in flight after a round. Nothing about them tells how they will end.
 
-        These are the ones that the board draws. We add the others if they are few, because a node that has voted must
-        not seem to be silent. But only the board knows which ones would give away the answer to a question, and which
-        ones real servers have lost.
+        These are the ones that the board draws. We add those that this round has just sent if they are few, because a
+        node that has voted must not seem to be silent. But only the board knows which ones would give away the answer
+        to a question, and which ones real servers have lost.
         """
         self.events.catch_up()
         flying = [self._worded(event, at) for event in self.events.in_flight(at)]
         drawn = self._on_the_board(flying, at)
         if self.events.is_recording:
             return drawn
-        passing = self._passing(flying, at)
+        just_sent = [event for event in flying if self.events.round_of[event.step] == at and not event.routine]
+        passing = self._passing(just_sent, at)
         routes = {_route_of(event) for event in drawn}
-        others = {_route_of(event): event for event in flying if not event.routine and event not in passing}
-        candidates = [event for route, event in others.items() if route not in routes]
-        if self.deck.slide(at).question:  # A message to a node that is down cannot be the answer.
-            candidates = [event for event in candidates if event.to not in self.deck.world(at).processes]
+        others = {_route_of(event): event for event in just_sent if event not in passing}
         lingering = self.deck.scene(at).board.lingering
-        of_this_round = [*drawn, *self._on_the_board(self._all_events(at), at)]
-        in_waves = _rest_of_waves(of_this_round, candidates) if self.deck.rounds[at].on_branch else []
-        awaited = [event for event in candidates if event in in_waves or type(event.value).__name__ not in lingering]
-        latest = [event for event in awaited if event in in_waves or self.events.round_of[event.step] == at]
-        # We add the largest of these three sets that is small enough.
-        few_enough = [each for each in (awaited, latest, in_waves) if folding.rows_for(each) <= MOST_ADDED_ROWS]
-        added = few_enough[0] if few_enough else []
+        added = [event for route, event in others.items() if route not in routes]
+        added = [event for event in added if type(event.value).__name__ not in lingering]
+        if self.deck.slide(at).question:  # A message to a node that is down cannot be the answer.
+            added = [event for event in added if event.to not in self.deck.world(at).processes]
+        if folding.rows_for(added) > MOST_ADDED_ROWS:
+            return drawn
         return [event for event in flying if event in drawn or event in added]
 
     def news_in_flight(self, at: int) -> list[StillEvent]:
@@ -214,9 +262,8 @@ class GrowingStill:
             kept = [event for event in events if event in essential or folding.outlasts_a_fold(event, events, cast)]
             summed_up += [event for event in events if event.to and event not in kept]
             events = folding.in_waves(kept) if summed_up else events
-        section = Section(events, is_exchange=folding.is_exchange(events))
-
         messages = [event for event in summed_up if event.to]
+        section = Section(events, is_exchange=folding.is_exchange(events), folded=messages)
         if is_current or not summed_up:
             return section._replace(summary=folding.what_is_folded(messages))
         if is_fold:  # Its sentence no longer stands below the diagram.
@@ -294,12 +341,6 @@ class GrowingStill:
 
 def _route_of(event: StillEvent) -> tuple[Address, Address, str]:
     return event.lane, event.to, event.text
-
-
-def _rest_of_waves(drawn: Sequence[StillEvent], flying: Sequence[StillEvent]) -> list[StillEvent]:
-    """The messages that complete a broadcast or a wave of answers, of which a part would look like the whole."""
-    hubs = {(end, event.text) for event in drawn for end in (event.lane, event.to)}
-    return [event for event in flying if (event.lane, event.text) in hubs or (event.to, event.text) in hubs]
 
 
 def _is_drawn_as(event: StillEvent, arrow: Arrow, cast: Cast) -> bool:

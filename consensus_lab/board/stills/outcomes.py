@@ -58,6 +58,11 @@ def with_outcomes(events: Sequence[StillEvent], deck: Deck, at: int) -> list[Sti
     return [*kept, *outcomes, *_news_of_decision(deck, at, kept)]
 
 
+def is_blocking(event: StillEvent) -> bool:
+    """Whether this is the mark of a node that has become blocked."""
+    return event.name == "cell" and any(map(is_at_stake, event.chips))
+
+
 def _news_of_decision(deck: Deck, at: int, events: Sequence[StillEvent]) -> Iterator[StillEvent]:
     """A node that only hears of a decision may get the same badge as one that has made it, such as "learned red"."""
     if at == 0 or deck.is_burst(at):
@@ -247,15 +252,19 @@ def _deletions(deck: Deck, at: int, scene: Scene) -> Iterator[StillEvent]:
     board_after = cache(deck.board_after)
     earlier = _boxes_on(deck.scene(at - 1).board)
 
-    def lacks(place: tuple[str, object], text: str, step: int) -> bool:
-        box = _boxes_on(board_after(step)).get(place, Chip())
-        return box.text != text or box.look == "gone"
+    def lacks(places: Sequence[tuple[str, object]], text: str, step: int) -> bool:
+        boxes = [_boxes_on(board_after(step)).get(place, Chip()) for place in places]
+        return all(box.text != text or box.look == "gone" for box in boxes)
 
     gone: dict[tuple[Address, int], list[str]] = {}
     for place, chip in _boxes_on(scene.board).items():
         if chip.look == "gone" and earlier.get(place, Chip()).look != "gone":
-            step = _first_step(deck, at, partial(lacks, place, chip.text))
             row, _ = place
+            places = [place]
+            if row and earlier.get(place, Chip()).text != chip.text:  # It has moved aside for its replacement.
+                places += [old for old, box in earlier.items() if old[0] == row and box.text == chip.text]
+            step = _first_step(deck, at, partial(lacks, places, chip.text))
+            step = _own_step(deck, at, row, earliest=step)
             gone.setdefault((row or _holder_of_tree(deck, scene, step), step), []).append(chip.text)
     for (lane, step), texts in gone.items():
         yield _mark(step, lane, Chip(tr("✗ {entries} deleted", entries=_listed(texts)), "red", "gone"))

@@ -6,7 +6,7 @@ As everywhere in a still, steps are counted from 1, whereas a deck counts them f
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from dataclasses import is_dataclass
 
 from consensus_lab.board.branch_rounds import LONGEST
@@ -14,7 +14,6 @@ from consensus_lab.board.deck import Deck, shows_real_servers
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
 from consensus_lab.board.stills.events import (
-    ARRIVES,
     Fate,
     StillEvent,
     events_of_step,
@@ -29,7 +28,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
-from consensus_lab.presentation.picture import QUIET, Chip, Phases, tone_of
+from consensus_lab.presentation.picture import QUIET, Chip, tone_of
 from consensus_lab.sim import Deliver, Drop, World
 from consensus_lab.sim.moves import Recorded
 from consensus_lab.sim.network import Envelope
@@ -214,29 +213,3 @@ def _as_decision(event: StillEvent) -> StillEvent:
     if is_dataclass(value) and not is_users_class(type(value)):
         return event._replace(text=text, routine=True)
     return event._replace(text=text, chips=(Chip(text, tone_of(event.text), "solid"),))
-
-
-def phases_of(deck: Deck, at: int, events: Sequence[StillEvent]) -> tuple[str, str]:
-    """The phase for the summary of a round, and the one in which these events of it happen, if there are phases.
-
-    It is the phase that the board names, except in a fold, which may end far beyond the phase of its arrows.
-    """
-    of_board = deck.scene(at, details=True).board.phases
-    if at == 0 or of_board is None or deck.rounds[at].opener != "fold":
-        return _name_of(of_board), _name_of(of_board)
-    at_first = deck.board_after(deck.cursor_of(at - 1)).phases
-    phases = at_first
-    arrivals = sorted((event for event in events if event.to and event.fate in ARRIVES), key=lambda event: event.ended)
-    if arrivals:
-        kind = type(arrivals[0].value)
-        first_wave = [event.ended for event in arrivals if type(event.value) is kind]
-        phases = deck.board_after(first_wave[0] - 1).phases
-        if phases is None or kind.__name__ not in phases.answers:
-            phases = deck.board_after(first_wave[-1]).phases
-    # A fold that begins in a later phase often has only a few leftovers of it.
-    is_from_the_start = at_first is not None and at_first.current == 0
-    return _name_of(at_first if is_from_the_start else phases), _name_of(phases)
-
-
-def _name_of(phases: Phases | None) -> str:
-    return phases.names[phases.current] if phases else ""

@@ -15,9 +15,10 @@ from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.stills.growing import GrowingStill, Section
 from consensus_lab.board.stills.outcomes import LONGEST_MEANING, meaning_of_solid_boxes
+from consensus_lab.board.stills.phases import phase_of_summary, phases_of_rows
 from consensus_lab.board.style import elected_leaders
 from consensus_lab.board.terminal.canvas import Canvas, Line, Span, Spot
-from consensus_lab.board.terminal.fans import LOOP, Pen
+from consensus_lab.board.terminal.fans import LOOP
 from consensus_lab.board.terminal.remarks import alarm_lines, paragraph
 from consensus_lab.board.terminal.sequence import BRIGHT, PALE, Lanes, Status, Stroke, strokes_of
 from consensus_lab.board.text import shortened, width_of, wrapped
@@ -30,8 +31,6 @@ GUTTER = 5
 """The columns at the left for the numbers of the rounds."""
 CURRENT = "▍"
 """Marks the rows of the current round."""
-ARROWS_AND_BOXES = frozenset("●○╭╮▐")
-"""The marks above the first of these signs still belong to the phase of a round's summary."""
 NARROWEST_PITCH = 14
 """The names of the phases get a column of their own only if the lanes then stay this far apart."""
 FEWEST_ROWS = 4
@@ -50,14 +49,14 @@ class GrowingDiagram:
         self.scrolled = 0  # in rows; it is negative toward earlier rounds
         self._at = 0
 
-    def draw(self, slide: Slide, width: int, height: int) -> Canvas:
+    def draw(self, slide: Slide, width: int, height: int, *, has_thought: bool = True) -> Canvas:
         """The diagram up to the slide's round."""
         if slide.at != self._at:
             self._at = slide.at
             self.scrolled = 0
         painter = _Painter(self.still, slide, width)
         canvas = painter.heads()
-        remarks = painter.remarks()
+        remarks = painter.remarks(has_thought)
         room = max(height - len(canvas.rows) - len(remarks), FEWEST_ROWS)
         rows = painter.last_rows(at_least=room + 1 - min(self.scrolled, 0))
         key = painter.key([row for row, _ in rows[-room + min(self.scrolled, 0) :]])
@@ -159,11 +158,11 @@ class _Painter:
         # In the middle, these words would seem to belong to a lane.
         return [[Span(f" {text}", "grey")] for text in wrapped(" · ".join(texts), self._width - 1)]
 
-    def remarks(self) -> list[Line]:
+    def remarks(self, has_thought: bool) -> list[Line]:
         """What stays below the diagram, however far it scrolls."""
         scene = self._slide.scene
         lines = []
-        if scene.bubble and scene.bubble.is_thought:
+        if has_thought and scene.bubble and scene.bubble.is_thought:
             thought = tr("{node} thinks: {text}", node=scene.bubble.speaker, text=scene.bubble.text)
             lines += paragraph(thought, self._width, "ink", bold=True)
         if not any(event.cuts for event in self._section(self._slide.at).events):  # or else its row says so
@@ -186,8 +185,8 @@ class _Painter:
 
     def last_rows(self, at_least: int) -> list[tuple[Line, str]]:
         """The bottom of the diagram, with this many rows or more if it has them. Each row comes with its phase."""
-        rows = [(row, "") for row in self._rows_in_flight()]
         at = self._slide.at
+        rows = self._rows_in_flight()
         while at > 0 and len(rows) < at_least:
             first = self._first_of_line(at)
             rows[:0] = self._rows_of_round(at, first)
@@ -221,12 +220,15 @@ class _Painter:
         for y, text in enumerate(wrapped(summary, self._width - left - 4)):
             canvas.put(left + 1, y, f"  {text}" if y else f"⋯ {text}", pen.word_tone)
         summary_rows = len(canvas.rows)
+        of_summary = phase_of_summary(still.deck, first, self._section(first).folded) if summary_rows else ""
         rows = self._dated(self._rows_of_events(section), at, are_simultaneous=section.is_exchange)
+        if at == self._slide.at:
+            rows += self._flying_rows(self._flying_in_round())
+        rows += self.lanes.rows_of(strokes_of(still.blocked_below(at, current=self._slide.at)))
         # No step is moved across a fault, so the recorded world before the round's first step will do.
         before = still.events.world_after(min(still.deck.rounds[at].numbers, default=0))
-        self.lanes.draw(canvas, rows, _statuses_in(before), pen)
-        if at == self._slide.at:
-            self._draw_flying(canvas, still.news_in_flight(at), pen)
+        heights = self.lanes.draw(canvas, rows, _statuses_in(before), pen)
+        phases = [of_summary] * summary_rows + self._phases_of_lines(rows, heights, at, of_summary)
         numbers = {summary_rows: str(at), 0: str(first)}
         if first == at:
             numbers = {0: str(at)}
@@ -238,10 +240,15 @@ class _Painter:
         if pen is BRIGHT:
             for y in range(len(canvas.rows)):
                 canvas.put(left - 1, y, CURRENT, "blue")
-        of_summary = self._section(first).phase_of_summary
-        later = [y for y, row in enumerate(canvas.rows) if any(cell.text in ARROWS_AND_BOXES for cell in row)]
-        boundary = min(later, default=len(canvas.rows)) if summary_rows else 0
-        return [(row, of_summary if y < boundary else section.phase_of_events) for y, row in enumerate(canvas.rows)]
+        return list(zip(canvas.rows, phases, strict=True))
+
+    def _phases_of_lines(
+        self, rows: Sequence[list[Stroke]], heights: Sequence[int], at: int, of_summary: str = ""
+    ) -> list[str]:
+        """The phase of each line that these rows of a round have taken. An arrow's label may have a line of its own."""
+        events = [[stroke.event for stroke in row] for row in rows]
+        phases = phases_of_rows(self._still.deck, at, events, of_summary)
+        return [phase for phase, height in zip(phases, heights, strict=True) for _ in range(height)]
 
     def _rows_of_events(self, section: Section) -> list[list[Stroke]]:
         if not section.is_exchange:
@@ -256,26 +263,33 @@ class _Painter:
         below = [event for event in section.events if not event.to and event.step >= first_arrival]
         return [*self.lanes.rows_of(strokes_of(above)), *broadcasts.values(), *self.lanes.rows_of(strokes_of(below))]
 
-    def _draw_flying(self, canvas: Canvas, events: Sequence[StillEvent], pen: Pen) -> None:
-        self.lanes.draw(canvas, self._flying_rows(events), self.statuses, pen)
+    def _flying_in_round(self) -> list[StillEvent]:
+        """The messages in flight that stand in the current round: its news, and those that leave a node blocked."""
+        at = self._slide.at
+        news = self._still.news_in_flight(at)
+        blocked = {mark.lane for mark in self._still.blocked_below(at, current=at)}
+        return [event for event in self._still.in_flight(at) if event in news or blocked & {event.lane, event.to}]
 
-    def _rows_in_flight(self) -> list[Line]:
+    def _rows_in_flight(self) -> list[tuple[Line, str]]:
+        """The rows below the current round, each with its phase."""
         slide = self._slide
         still = self._still
         canvas = self._canvas()
-        news = still.news_in_flight(slide.at)
-        self._draw_flying(canvas, [event for event in still.in_flight(slide.at) if event not in news], PALE)
+        above = self._flying_in_round()
+        rows = self._flying_rows([event for event in still.in_flight(slide.at) if event not in above])
         # The board knows which messages would give the answer away, and which ones real servers have lost.
-        if not still.details or slide.question or still.events.is_recording:
-            return canvas.rows
-        others = self._flying_rows(still.others_in_flight(slide.at))
-        self.lanes.draw(canvas, others[-MOST_ROWS_IN_FLIGHT:], self.statuses, PALE)
+        has_others = still.details and not slide.question and not still.events.is_recording
+        others = self._flying_rows(still.others_in_flight(slide.at)) if has_others else []
+        rows += others[-MOST_ROWS_IN_FLIGHT:]
+        heights = self.lanes.draw(canvas, rows, self.statuses, PALE)
+        phases = self._phases_of_lines(rows, heights, slide.at)
         older_count = sum(map(len, others[:-MOST_ROWS_IN_FLIGHT]))
         if older_count:
             text = tr("⋯ and {count} more in flight", count=older_count)
             left = self.lanes.left + 1
             canvas.put(left, len(canvas.rows), shortened(text, self._width - left), "grey")
-        return canvas.rows
+            phases.append("")
+        return list(zip(canvas.rows, phases, strict=True))
 
     def _flying_rows(self, events: Sequence[StillEvent]) -> list[list[Stroke]]:
         strokes = [Stroke((event.step, 0), event) for event in events]
@@ -289,6 +303,8 @@ class _Painter:
         latest: dict[Address, int] = {}  # the step of the latest event that is drawn on each lane so far
         for earlier in range(first_round, at):
             _note_steps(self._section(earlier).events, latest)
+            if earlier < self._slide.at:  # In the current round, these marks stand below the messages in flight.
+                _note_steps(self._still.blocked_below(earlier, current=self._slide.at), latest)
         rows = []
         for row in undated:
             dated = []

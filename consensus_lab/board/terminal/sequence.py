@@ -8,6 +8,7 @@ message is drawn in two parts: where it leaves, and where it arrives.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from itertools import pairwise
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.legend import FLAT, fate_words
@@ -68,10 +69,16 @@ def _strokes(events: Sequence[StillEvent]) -> Iterator[Stroke]:
             continue
         arrived = ends[place, event.to]
         busy = {lane for (_, lane), at in ends.items() if sent < at < arrived}
+        if any(cut.kind == "cut" and event.step < cut.step < event.ended for cut in events):
+            busy.add(event.to)  # It must not seem to arrive before its link is repaired.
         of_sender = [at for (_, lane), at in ends.items() if lane == event.lane]
-        has_sender_moved_on = any(event.step < at[0] and at < arrived for at in of_sender)
-        if event.fate == "lost" and not has_sender_moved_on and _has_cause_of_loss(event, events):
-            yield Stroke((event.ended, len(events)), event)  # below that cause
+        cause = _step_of_cause(event, events)
+        if cause is not None:
+            below_cause = (cause, len(events))
+            has_sender_moved_on = any(event.step < at[0] < cause for at in of_sender)
+            if has_sender_moved_on:
+                yield Stroke(sent, event._replace(note=0), "leaves")
+            yield Stroke(below_cause, event, "arrives" if has_sender_moved_on else "whole")
         elif event.fate not in ARRIVES or event.to not in busy:
             ends[place, event.to] = sent
             yield Stroke(sent, event)
@@ -83,10 +90,27 @@ def _strokes(events: Sequence[StillEvent]) -> Iterator[Stroke]:
             yield Stroke(arrived, event, "arrives")
 
 
-def _has_cause_of_loss(message: StillEvent, events: Sequence[StillEvent]) -> bool:
-    """Whether the receiver of a message has crashed, or a link has been cut, while it was in flight."""
-    faults = (event for event in events if event.on and message.step < event.step <= message.ended)
-    return any(fault.kind == "cut" or (fault.kind, fault.lane) == ("down", message.to) for fault in faults)
+def _step_of_cause(lost: StillEvent, events: Sequence[StillEvent]) -> int | None:
+    """The step of the fault that has destroyed a message in flight, if these events have it."""
+    return max((event.step for event in events if _destroys(event, lost)), default=None)
+
+
+def _may_follow_from(event: StillEvent, fault: StillEvent) -> bool:
+    """Any earlier crash may be the cause of a timeout, although no arrow joins the two."""
+    if event.kind == "timeout":
+        return fault.kind == "down" and fault.on
+    return _destroys(fault, event)
+
+
+def _destroys(fault: StillEvent, lost: StillEvent) -> bool:
+    """Whether an event has cut the link of a message, or crashed its receiver, while that message was in flight."""
+    if not (lost.fate == "lost" and fault.on and lost.step < fault.step <= lost.ended):
+        return False
+    if fault.kind == "cut":
+        return not fault.cuts.isdisjoint({(lost.lane, lost.to), (lost.to, lost.lane)})
+    if fault.kind == "fault":  # A connection is reset, and loses its messages at once.
+        return fault.step == lost.ended and fault.lane in (lost.lane, lost.to)
+    return (fault.kind, fault.lane) == ("down", lost.to) and fault.name != "paused"
 
 
 class Lanes:
@@ -106,7 +130,7 @@ class Lanes:
     def rows_of(self, strokes: Iterable[Stroke], *, passes_departures: bool = False) -> list[list[Stroke]]:
         """Each stroke rises as far as it can without passing one on its own lanes. A cut concerns all lanes.
 
-        A timeout also stays below every earlier crash, which is often its cause although no arrow joins the two.
+        A timeout or a lost message also stays below the fault that may have caused it.
 
         With `passes_departures`, an arrow may join a fan above messages that its two nodes have sent to others, and
         above all that its sender has done since. That turns a leader's like exchanges with all followers into one. The
@@ -115,7 +139,7 @@ class Lanes:
         rows: list[list[Stroke]] = []
         last_rows = dict.fromkeys(self.xs, -1)  # the last row that each lane has used
         causes: dict[Address, list[tuple[int, int]]] = {lane: [] for lane in self.xs}  # marks and arrivals: step, row
-        last_crash = -1
+        faults: list[tuple[StillEvent, int]] = []  # each with its row
         for stroke in strokes:
             event = stroke.event
             lanes = [lane for lane in (event.lane, event.to) if lane in self.xs] or list(self.xs)
@@ -123,8 +147,7 @@ class Lanes:
             if passes_departures and event.to:
                 before_sending = [row for step, row in causes[event.lane] if step <= event.step]
                 highest = max([*before_sending, *(row for _, row in causes[event.to])], default=-1)
-            if event.kind == "timeout":
-                highest = max(highest, last_crash)
+            highest = max([highest, *(row for fault, row in faults if _may_follow_from(event, fault))])
             if event.kind != "message":  # An arrow may join the fan that was the last to use its lane.
                 highest += 1
             y = max(highest, 0)
@@ -137,8 +160,8 @@ class Lanes:
             if event.fate in ARRIVES:  # That includes all marks.
                 for lane in [event.to] if event.to else lanes:
                     causes[lane].append((event.last_step, y))
-            if event.kind == "down" and event.on:
-                last_crash = max(last_crash, y)
+            if event.kind in ("down", "cut", "fault"):
+                faults.append((event, y))
         return [fan for row in rows for fan in self._as_fans(row)]
 
     def _as_fans(self, row: list[Stroke]) -> list[list[Stroke]]:
@@ -172,12 +195,19 @@ class Lanes:
         gap = right - left - width_of(left_text)
         return gap > 0 or (gap == 0 and _is_solid(one) and _is_solid(other))  # Boxes have their own edges.
 
-    def draw(self, canvas: Canvas, rows: Iterable[list[Stroke]], statuses: Mapping[Address, Status], pen: Pen) -> None:
-        """Add these rows at the bottom of the canvas. `statuses` has the nodes that are not running above them."""
+    def draw(
+        self, canvas: Canvas, rows: Iterable[list[Stroke]], statuses: Mapping[Address, Status], pen: Pen
+    ) -> list[int]:
+        """Add these rows at the bottom of the canvas, and return how many lines each has taken.
+
+        `statuses` has the nodes that are not running above them.
+        """
+        tops = []
         statuses = dict(statuses)
         heading = None  # the label above the latest arrows
         senders: set[Address] = set()  # theirs
         for row in rows:
+            tops.append(len(canvas.rows))
             if any(stroke.event.to not in ("", stroke.event.lane) for stroke in row):
                 has_same_senders = {stroke.event.lane for stroke in row} == senders
                 heading = self._draw_fan(canvas, row, statuses, pen, heading if has_same_senders else None)
@@ -189,6 +219,7 @@ class Lanes:
                 self._draw_mark(canvas, y, stroke.event, pen)
                 if stroke.event.kind == "down":
                     statuses[stroke.event.lane] = _status_after(stroke.event)
+        return [bottom - top for top, bottom in pairwise([*tops, len(canvas.rows)])]
 
     def _with_short_repeats(self, row: list[Stroke]) -> list[Stroke]:
         """If several nodes write a record whose name is too long to repeat, the others get only the pencil."""
