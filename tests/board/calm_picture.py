@@ -5,6 +5,7 @@ from itertools import pairwise
 
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.terminal.canvas import Area
+from consensus_lab.board.terminal.repeats import repeats_thought
 from consensus_lab.kernel import CLIENT
 from consensus_lab.presentation.picture import Grid, Tree
 from consensus_lab.tui.board.page import page
@@ -18,8 +19,9 @@ WORD = re.compile(r"[A-Za-z0-9]+")
 class Seen:
     """The rows of a window above the words, and the boxes in them that show a node's name."""
 
-    def __init__(self, slide, rows, boxes, width):
+    def __init__(self, slide, rows, boxes, width, caption=""):
         self.slide = slide
+        self.caption = caption
         self.scene = slide.scene
         self.rows = rows
         self.width = width
@@ -41,9 +43,17 @@ class Seen:
 def seen_on(model, width, height):
     """What the play screen shows of the model's round."""
     sheet = staged(lambda *size: page(model, None, *size), width, height)
-    rows = sheet.plain().split("\n")[: len(sheet.lines) - sheet.pinned]
+    lines = sheet.plain().split("\n")
+    rows = lines[: len(sheet.lines) - sheet.pinned]
     boxes = {spot.what: Area(*spot[:4]) for spot in sheet.places if isinstance(spot.what, str)}
-    return Seen(model.slide, rows, boxes, width)
+    return Seen(model.slide, rows, boxes, width, caption=" ".join(lines[len(rows) :]))
+
+
+def owes_its_bubble(slide, caption):
+    """Whether the picture must have a speech or a thought. `caption` has the words that stand below it."""
+    texts = (slide.sentence, slide.headline, slide.narration, slide.scene.stuck)
+    in_sight = [text for text in texts if "".join(text.split()) in "".join(caption.split())]
+    return slide.scene.bubble is not None and not repeats_thought(in_sight, slide.scene)
 
 
 def jumps(before, after):

@@ -1,13 +1,19 @@
-"""Whether a sequence diagram says what the board says. We read the cells of the screen, as a viewer does."""
+"""Whether a sequence diagram says what the board says, in the order of time, and only once.
+
+We read the cells of the screen, as a viewer does. Only for the order of time do we ask which events the rows stand for.
+"""
 
 import re
+from unittest.mock import Mock, patch
 
 from consensus_lab.board.legend import fate_words
 from consensus_lab.board.terminal import Foot, draw_diagram
+from consensus_lab.board.terminal.sequence import Lanes
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Grid, Tree
+from consensus_lab.sim import Reset
 from tests.board.whole_picture import cells_of
 
 TAILS = set("●○")
@@ -27,7 +33,12 @@ class Picture:
     def __init__(self, model, size=(100, 30)):
         self.model = model
         self.scene = model.deck.scene(model.at)
-        self.drawing = draw_diagram(model.slide, model.diagram, *size, status="", count="", foot=Foot(1, 1))
+        draw = Mock(side_effect=Lanes.draw)
+        with patch.object(Lanes, "draw", lambda *arguments: draw(*arguments)):
+            self.drawing = draw_diagram(model.slide, model.diagram, *size, status="", count="", foot=Foot(1, 1))
+        # The rounds are drawn from the bottom up.
+        rows_of_strokes = [row for call in reversed(draw.call_args_list) for row in call.args[2]]
+        self.events = [(y, stroke.event) for y, row in enumerate(rows_of_strokes) for stroke in row]
         self.xs = {spot.what: spot.x + spot.width // 2 for spot in self.drawing.spots}
         first_row = self.drawing.spots[0].y + 1
         rows = cells_of(self.drawing)[first_row : self.drawing.words]
@@ -45,17 +56,108 @@ class Picture:
         yield from self._missing_outcomes()
         yield from self._missing_numbers()
         yield from self._misplaced_labels()
-        yield from self._wrong_phase()
+        yield from self._early_outcomes()
+        yield from self._early_ends()
+        yield from self._events_of_the_future()
+        yield from self._stray_messages_in_flight()
+        yield from self._wrong_phases()
+        yield from self._repeated_words()
 
-    def _wrong_phase(self):
-        """A fold may span several phases."""
-        phases = self.scene.board.phases
-        if phases and self.model.deck.rounds[self.model.at].opener != "fold":
-            names = [re.sub(r"^\d\. ?", "", name).upper() for name in phases.names]
-            rows = self.rows[: len(self.rows) - len(self.current) + 1]
-            headings = [name for row in rows for name in names if "".join(row).startswith(f" {name} ")]
-            if headings[-1:] not in ([], [names[phases.current]]):
-                yield f"phase: {headings[-1]}"
+    def _messages(self):
+        """Each arrow with its row, and with its true steps, which a fold changes to draw a wave as one arrow."""
+        events = self.model.diagram.still.events
+        for y, drawn in self.events:
+            if drawn.to and drawn.fate in ("flying", "held"):
+                yield y, drawn
+            elif drawn.to:
+                of_round = self.model.diagram.still._all_events(events.round_of[drawn.ended])
+                key = (drawn.serial, drawn.to, drawn.value)
+                yield y, next((each for each in of_round if (each.serial, each.to, each.value) == key), drawn)
+
+    def _early_outcomes(self):
+        """An outcome stands below what its nodes had received by then. "blocked" also stands below what was sent."""
+        messages = list(self._messages())
+        for row, outcome in self.events:
+            if outcome.kind != "decision":
+                continue
+            lanes = outcome.among or [outcome.lane]
+            steps = self.model.deck.steps
+            round_ = self.model.deck.rounds[self.model.diagram.still.events.round_of[outcome.step]]
+            own_steps = [index + 1 for index in round_.numbers if steps[index].choice.actor == outcome.lane]
+            is_deletion = outcome.chips and outcome.chips[0].look == "gone"
+            if is_deletion and own_steps and outcome.step < min(own_steps):
+                yield f"order: {outcome.text} stands above all that {outcome.lane} does in its round"
+            above = " ".join(event.text for y, event in self.events if y < row and event.lane in lanes)
+            for message in (message for y, message in messages if y > row):
+                is_cause = message.fate == "arrived" and message.to in lanes and message.ended <= outcome.step
+                if outcome.text == tr("blocked"):
+                    is_vote = message.lane in lanes and message.step <= outcome.step and message.text not in above
+                    is_missed = message.to in lanes and message.fate == "lost" and message.ended <= outcome.step
+                    is_cause = is_cause or is_missed or (is_vote and not message.routine)
+                if is_cause:
+                    yield f"order: {outcome.text} stands above {message.line}"
+
+    def _early_ends(self):
+        """A loss stands below its fault, and an arrival below the repair that has let it through."""
+        for row, message in self._messages():
+            link = (message.lane, message.to)
+            for mark in (event for y, event in self.events if y > row and not event.to):
+                if not message.step < mark.step <= message.ended:
+                    continue
+                choice = self.model.deck.steps[mark.step - 1].choice
+                is_crash = (mark.kind, mark.lane, mark.on, mark.name) == ("down", message.to, True, "")
+                is_reset = isinstance(choice, Reset) and {choice.sender, choice.to} == set(link)
+                if message.fate == "lost" and (is_crash or is_reset or link in mark.cuts):
+                    yield f"loss: {message.line} stands above its fault, {mark.line}"
+                before = self.model.diagram.still.events.world_after(mark.step - 1)
+                if message.fate == "arrived" and mark.kind == "cut" and before.network.is_cut(link):
+                    yield f"repair: {message.line} arrives above {mark.line}"
+
+    def _events_of_the_future(self):
+        round_of = self.model.diagram.still.events.round_of
+        for _, event in self.events:
+            has_ended = event.to and event.fate not in ("flying", "held")
+            if round_of[event.ended if has_ended else event.step] > self.model.at:
+                yield f"future: {event.line}"
+
+    def _stray_messages_in_flight(self):
+        round_of = self.model.diagram.still.events.round_of
+        group_of = self.model.world.cast.group_of
+        flying = [arrow for arrow in self.scene.arrows if arrow.fate in ("flying", "held")]
+        of_board = {(group_of(arrow.sender), group_of(arrow.to), arrow.kind) for arrow in flying}
+        for _, event in self.events:
+            is_old = event.fate in ("flying", "held") and round_of[event.step] < self.model.at
+            if is_old and (group_of(event.lane), group_of(event.to), type(event.value)) not in of_board:
+                yield f"in flight: {event.line}"
+
+    def _wrong_phases(self):
+        phases = self.model.deck.scene(self.model.at, details=True).board.phases
+        if not phases or not phases.messages:
+            return
+        headings = [re.sub(r"^\d\. ?", "", name).upper() for name in phases.names]
+        strangers = set()  # the messages of other phases
+        for row in self.rows:
+            text = "".join(row)
+            for heading, names in zip(headings, phases.messages, strict=True):
+                if text.startswith(f" {heading} "):
+                    strangers = set().union(*phases.messages) - names
+            is_arrow = set(row) & {*TAILS, *"╭╮↻"} and "↻ " + tr("a message to itself") not in text
+            words = {word.replace("vote", "Notification") for word in re.findall("[A-Za-z]+", text)}
+            if is_arrow and words & strangers:
+                yield f"phase: {text}"
+
+    def _repeated_words(self):
+        """A story that ends blocked says so itself. A thought is left out only if the caption has all its numbers."""
+        slide = self.model.slide
+        screen = "".join(self.drawing.plain().split())
+        is_narrated = slide.frame.is_whole_story and slide.narration and self.scene.stuck.startswith("Blocked")
+        if self.scene.stuck and ("".join(self.scene.stuck.split()) in screen) == bool(is_narrated):
+            yield f"words: {self.scene.stuck}"
+        thought = self.scene.bubble
+        if thought and thought.is_thought and "".join(thought.text.split()) not in screen:
+            caption = f"{slide.sentence} {slide.narration} {self.scene.stuck}"
+            if not all(number in caption for number in re.findall(r"[a-z\d.]*\d", thought.text)):
+                yield f"words: the caption does not say {thought.text}"
 
     def _xs_of(self, name):
         return [self.xs[node] for node in self.model.world.cast.groups.get(name, [name])]

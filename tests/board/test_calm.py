@@ -12,7 +12,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import of_performance
-from tests.board.calm_picture import Seen, seen_on, stubs, unrest, wordy
+from tests.board.calm_picture import Seen, owes_its_bubble, seen_on, stubs, unrest, wordy
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL, UNUSUAL_PICTURES
 from tests.board.what_if.mixes import Mixes
 
@@ -38,7 +38,7 @@ class Viewer:
                 faults += stubs(seen)
                 faults += wordy(seen)
                 # A question may take the row of speech.
-                if seen.scene.bubble and seen.speech_row() is None and not model.asking:
+                if owes_its_bubble(seen.slide, seen.caption) and seen.speech_row() is None and not model.asking:
                     faults.append("hidden: the speech")
             if faults:
                 self.complaints.append(f"round {model.at} at {size}: {'; '.join(faults)}\n{seen}")

@@ -22,6 +22,7 @@ from consensus_lab.presentation.picture import PENCIL, Grid, Tree
 from consensus_lab.scenarios.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
+from tests.board.calm_picture import owes_its_bubble
 from tests.board.named_stories import each_protocol_in_ci, varied_pictures_in_ci
 from tests.board.true_sentences import untruths
 from tests.board.whole_picture import flaws
@@ -74,7 +75,7 @@ def slides_of(deck, details):
     return [deck.slide(at, details) for at in range(deck.last + 1)]
 
 
-def needed(scene):
+def needed(scene, has_bubble):
     """The words that must be in sight. Columns of a grid may be out of sight, but none in which a cell is new."""
     for card in (as_written(card, scene) for card in scene.cards):
         if is_in_two_groups(card, scene):
@@ -84,7 +85,7 @@ def needed(scene):
         else:
             yield from card.badge.text.removeprefix("★ ").split()
     yield from f"{scene.variant} {scene.event}".split()
-    yield from scene.bubble.text.split() if scene.bubble else ()
+    yield from scene.bubble.text.split() if has_bubble else ()
     body = scene.board.body
     if isinstance(body, Tree):
         yield from (text for item in body.items.values() for text in (item.chip.text, item.detail))
@@ -115,11 +116,11 @@ def faults_of(slide):
     picture = "\n".join(text.splitlines()[: drawing.words])
     yield from (f"no legend explains {sign!r}" for sign in unexplained(slide, picture))
     if not slide.scene.details:  # The details have the room that is left, and give up words before the picture does.
-        yield from missing_or_cut(slide, picture)
+        yield from missing_or_cut(slide, picture, caption=" ".join(text.splitlines()[drawing.words :]))
 
 
-def missing_or_cut(slide, picture):
-    for words in needed(slide.scene):
+def missing_or_cut(slide, picture, caption):
+    for words in needed(slide.scene, has_bubble=owes_its_bubble(slide, caption)):
         # Chinese may be broken into lines behind any character.
         pieces = [words] if all(letter < "⺀" for letter in words) else list(words)
         if not all(piece.lower() in picture.lower() for piece in pieces):

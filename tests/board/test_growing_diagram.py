@@ -14,6 +14,9 @@ from consensus_lab.board.terminal import Foot, draw_diagram
 from consensus_lab.board.terminal.growing import GrowingDiagram
 from consensus_lab.kernel import Disconnected
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.protocols.three_phase_commit import messages as three_phase_messages
+from consensus_lab.protocols.two_phase_commit import messages as two_phase_messages
+from consensus_lab.protocols.zab import messages as zab_messages
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.sim import Crash, Drop
@@ -115,7 +118,67 @@ def test_a_lost_label_keeps_off_the_lane_of_the_node_that_got_its_copy():
     picture = Picture(diagram_of("two-phase-commit/coordinator-crashes-after-one", at=5))
     lost, crash = ("".join(row) for row in picture.current[:2])
     assert re.search(r"●╌+│╌+ Commit ╌+✗╌+✗ lost", lost)
-    assert crash.split() == ["▍", "✗", "crash", "│", "blocked", "blocked"]
+    assert crash.split() == ["▍", "✗", "crash", "│", "│", "│"]
+
+
+def test_a_participant_is_blocked_below_its_vote_whether_that_is_lost_at_once_or_later():
+    below_the_votes = r"✗ crash.*\n.*lost ✗╌+ Yes ╌+●╌+●\n.*blocked +blocked"
+    assert re.search(below_the_votes, text_of(diagram_of("two-phase-commit/blocked", at=3)))
+    model = diagram_of(free_session(free_board("two-phase-commit")))
+    after_rounds(model, 2)
+    model.take(Crash("coordinator"))
+    assert re.search(r"sends Yes +sends Yes\n.*✗ crash.*\n.*blocked +blocked", text_of(model))
+    text = after_rounds(model, 1)
+    assert re.search(below_the_votes, text), text
+    assert (text.count("blocked"), text.count("sends")) == (2, 0)
+
+
+def test_an_entry_is_deleted_below_the_snapshot_that_replaces_it():
+    assert re.search(r"heals ·+\n.*SNAP 2\.1.*\n.*✗ 1\.1 deleted", text_of(diagram_of("zab/isolated-leader", at=7)))
+
+
+def test_an_old_message_that_the_board_omits_is_not_drawn_in_flight():
+    assert "Promise" not in text_of(diagram_of("paxos/nack", at=6))
+
+
+def test_a_latecomers_messages_stand_under_their_own_phases():
+    text = text_of(diagram_of("zab/proposal-discarded", at=8))
+    assert re.search(r"DISCOVERY .* ACKEPOCH .*\n SYNCHRONIZATION +8 ", text), text
+    assert "BROADCAST" not in text_of(diagram_of("zab/trunc", at=4)), "its last ACK only answers UPTODATE"
+
+
+@pytest.mark.parametrize(
+    ("story", "module"),
+    [
+        ("two-phase-commit/commits", two_phase_messages),
+        ("three-phase-commit/commits", three_phase_messages),
+        ("zab/normal", zab_messages),
+    ],
+)
+def test_the_phases_list_only_messages_that_exist(story, module):
+    phases = diagram_of(story).deck.scene(0, details=True).board.phases
+    assert {name for names in phases.messages for name in names if not hasattr(module, name)} <= {"Notification"}
+
+
+@pytest.mark.parametrize("shows_diagram", [False, True])
+@pytest.mark.parametrize(
+    ("story", "at", "language", "words", "is_repeated"),
+    [
+        ("two-phase-commit/blocked", 4, "en", "Blocked: ", True),
+        ("two-phase-commit/blocked", 4, "zh", "阻塞：", True),
+        ("paxos/nack", 6, "en", "p1 thinks", True),
+        ("paxos/vote-survives-crash", 10, "zh", "p2 心想", True),
+        ("paxos/value-adopted", 9, "en", "It may already be chosen", False),
+        ("three-phase-commit/preack-missing", 7, "en", "but all voted yes", False),
+    ],
+)
+def test_what_the_caption_repeats_is_left_to_the_details(story, at, language, words, is_repeated, shows_diagram):
+    with speaking(language):
+        model = diagram_of(story, at)
+        model.shows_diagram = shows_diagram
+        assert (words in text_of(model)) is not is_repeated
+        model.details = True
+        assert words in text_of(model)
 
 
 def test_a_fold_says_what_it_holds_and_shows_the_rejection_that_its_caption_is_about():
@@ -166,8 +229,10 @@ def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
     assert re.search(r"vote n5 \(epoch 3.*elects n5.*n4 thinks", text, re.DOTALL)
 
 
-def test_a_vote_that_is_still_in_flight_is_drawn_so_that_its_node_does_not_seem_silent():
-    assert re.search("Yes.*in flight|in flight.*Yes", text_of(diagram_of("three-phase-commit/waits-in-doubt", at=3)))
+def test_a_node_that_has_voted_does_not_seem_silent():
+    model = diagram_of("three-phase-commit/waits-in-doubt", at=2)
+    assert "Yes (in flight)" in text_of(model)
+    assert re.search(r"sends Yes +sends Yes\n.*✗ crash", after_rounds(model, 1))
 
 
 def test_an_arrow_between_groups_reaches_each_of_their_servers_and_the_leaders_have_stars():

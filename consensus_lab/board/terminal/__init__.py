@@ -13,6 +13,7 @@ from consensus_lab.board.scenes import timer_in_words
 from consensus_lab.board.slide import FAILURE, Slide
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, Spot, colored
 from consensus_lab.board.terminal.picture import Size, draw_scene, loses_nothing, motion_seconds
+from consensus_lab.board.terminal.repeats import repeats_thought, stuck_below_narration
 from consensus_lab.board.text import width_of, wrapped
 
 if TYPE_CHECKING:
@@ -92,11 +93,13 @@ def draw(
     least_rows = foot.usual_rows + (_most_narrated_rows(slide, text_width) + 1 if has_narration else 2)
     spare_rows = 0 if has_narration else _spare_rows(slide, canvas.width, height - top, least_rows, text_width)
     usual_rows = least_rows + spare_rows
-    words = [] if foot.replaces_words else _words(slide, text_width, has_narration, has_spare_rows=spare_rows > 0)
+    texts = [] if foot.replaces_words else _texts(slide, text_width, has_narration, has_spare_rows=spare_rows > 0)
+    words = _lines_of(texts, text_width)
+    has_speech = not repeats_thought([text.text for text in texts], slide.scene)
     has_left_story = slide.frame.story is not None and not slide.narration  # Its picture takes the spare rows back.
     rows_below = max(len(words) + foot.rows, least_rows if has_left_story else usual_rows)
     size = _size_above(usual_rows, canvas.width, height - top)
-    canvas.paste(draw_scene(slide, size, rows_below - usual_rows, progress), top)
+    canvas.paste(draw_scene(slide, size, rows_below - usual_rows, progress, has_speech=has_speech), top)
 
     words_top = len(canvas.rows)
     for y, line in enumerate(words, words_top):
@@ -118,10 +121,12 @@ def draw_diagram(
     top = len(canvas.rows)
 
     has_narration = slide.scene.details or height >= NARRATION_FROM
-    words = _words(slide, min(inner.width, WIDEST_TEXT), has_narration, has_spare_rows=True)
-    if foot.replaces_words:
-        words = []
-    canvas.paste(diagram.draw(slide, canvas.width, height - top - len(words) - foot.rows), top)
+    text_width = min(inner.width, WIDEST_TEXT)
+    texts = [] if foot.replaces_words else _texts(slide, text_width, has_narration, has_spare_rows=True)
+    words = _lines_of(texts, text_width)
+    has_thought = not repeats_thought([text.text for text in texts], slide.scene)
+    room = height - top - len(words) - foot.rows
+    canvas.paste(diagram.draw(slide, canvas.width, room, has_thought=has_thought), top)
     words_top = len(canvas.rows)
     for y, line in enumerate(words, words_top):
         canvas.write(inner.left, y, *line)
@@ -155,20 +160,23 @@ def _spare_rows(slide: Slide, width: int, height: int, rows_below: int, text_wid
     return rows if has_room else 0
 
 
-def _words(slide: Slide, width: int, has_narration: bool, has_spare_rows: bool) -> list[Line]:
-    """The lines below the picture. Why a run is stuck is always said, because no picture can show what is missing."""
+def _texts(slide: Slide, width: int, has_narration: bool, has_spare_rows: bool) -> list[Span]:
+    """The paragraphs below the picture. One always says why a run is stuck, which no picture can show."""
     scene = slide.scene
-    headline = slide.headline or slide.sentence
+    headline = Span(slide.headline or slide.sentence, bold=True)
+    narration = Span(slide.narration)
     if has_narration:
-        texts = [(slide.sentence, "ink", True), (slide.narration, "ink", False)]
-        texts += [(scene.stuck, FAILURE, False), (timer_in_words(scene), "amber", False)]
-    elif has_spare_rows:
-        texts = [(headline, "ink", True), (slide.narration, "ink", False), (scene.stuck, "amber", False)]
-    elif slide.frame.is_whole_story and slide.at == 0 and 0 < len(wrapped(slide.narration, width)) <= 2:
-        texts = [(slide.narration, "ink", False)]  # The headline would only say that nothing has happened yet.
-    else:
-        texts = [(headline, "ink", True), (scene.stuck, "amber", False)]
-    return [colored(line, tone, is_bold) for text, tone, is_bold in texts for line in wrapped(text, width)]
+        stuck = Span(stuck_below_narration(slide), FAILURE)
+        return [Span(slide.sentence, bold=True), narration, stuck, Span(timer_in_words(scene), "amber")]
+    if has_spare_rows:
+        return [headline, narration, Span(stuck_below_narration(slide), "amber")]
+    if slide.frame.is_whole_story and slide.at == 0 and 0 < len(wrapped(slide.narration, width)) <= 2:
+        return [narration]  # The headline would only say that nothing has happened yet.
+    return [headline, Span(scene.stuck, "amber")]
+
+
+def _lines_of(texts: list[Span], width: int) -> list[Line]:
+    return [colored(line, text.tone, text.bold) for text in texts for line in wrapped(text.text, width)]
 
 
 def _most_narrated_rows(slide: Slide, width: int) -> int:

@@ -66,7 +66,7 @@ class Layout(NamedTuple):
     remarks: list[list[Line]]  # the lines below the body, for each scene
     plans: dict[type, Plan]  # by the kind of body
     body_width: int  # less than the picture's if a tree stands beside the body
-    stills: dict[tuple[int, int], Still]  # the latest, by the index of its scene and its height
+    stills: dict[tuple[int, int, bool], Still]  # the latest, by its scene's index, its height, and `has_speech`
 
     @property
     def loss(self) -> Loss:
@@ -83,14 +83,15 @@ def motion_seconds(slide: Slide) -> float:
     return seconds_between(slide.frame.scenes[index - 1], slide.scene) if index and slide.at else 0
 
 
-def draw_scene(slide: Slide, size: Size, lent_rows: int = 0, progress: float = 1) -> Canvas:
+def draw_scene(slide: Slide, size: Size, lent_rows: int = 0, progress: float = 1, *, has_speech: bool = True) -> Canvas:
     """The picture, at the share `progress` of its motion. If it needs more rows than it has, it takes them.
 
-    In this round only, the last `lent_rows` are needed for something else, such as a question.
+    In this round only, the last `lent_rows` are needed for something else, such as a question. Without
+    `has_speech`, the rows of the speech or thought stay empty.
     """
     index, width, room = _index_of(slide), size.width, max(size.height - lent_rows, 1)
     layout = _cached_layout(slide.frame, size)
-    still = _cached_still(layout, index, width, room)
+    still = _cached_still(layout, index, width, room, has_speech)
     if progress >= 1 or not motion_seconds(slide):
         return still.canvas
 
@@ -136,11 +137,12 @@ def _cached_layout(frame: Frame, size: Size) -> Layout:
     return layout
 
 
-def _cached_still(layout: Layout, index: int, width: int, height: int) -> Still:
-    if (index, height) not in layout.stills:
+def _cached_still(layout: Layout, index: int, width: int, height: int, has_speech: bool) -> Still:
+    key = (index, height, has_speech)
+    if key not in layout.stills:
         layout.stills.clear()
-        layout.stills[index, height] = _still(layout, index, width, height)
-    return layout.stills[index, height]
+        layout.stills[key] = _still(layout, index, width, height, has_speech)
+    return layout.stills[key]
 
 
 # -- measuring ---------------------------------------------------------------------------------------------------------
@@ -271,7 +273,7 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
     return Body(canvas, unplaced, stage, tokens)
 
 
-def _still(layout: Layout, index: int, width: int, height: int) -> Still:
+def _still(layout: Layout, index: int, width: int, height: int, has_speech: bool = True) -> Still:
     """The last frame of a round. What stands below the nodes gets the rows that they leave."""
     scene, remarks = layout.frame.scenes[index], layout.remarks[index]
     room = body_height = max(height - len(remarks), 1)
@@ -285,11 +287,7 @@ def _still(layout: Layout, index: int, width: int, height: int) -> Still:
             body, body_height = lower, max(room - needed, 1)
 
     canvas = body.canvas
-    if tear:
-        lines = speech_lines(scene, width, len(tear.speech))
-        speech = dict(enumerate(lines, tear.speech.start))
-    else:
-        speech = _speech_below(scene, body, room)
+    speech = _speech_of(scene, body, tear, width, room) if has_speech else {}
     _write_speech(canvas, speech)
     texts = texts[: max(room - len(canvas.rows), 0)]
     # News of the network is the event of its round, so it stands close to the nodes, as speech does.
@@ -330,8 +328,13 @@ def _tear_below_speaker(scene: Scene, stage: WiringSpace) -> Tear | None:
     return next((tear for tear in stage.tears if seat and tear.y > seat.box.top), None)
 
 
-def _speech_below(scene: Scene, body: Body, room: int) -> dict[int, Line]:
-    """The speech by its rows. If there is room, an empty row stands above it, and the row of the key below it."""
+def _speech_of(scene: Scene, body: Body, tear: Tear | None, width: int, room: int) -> dict[int, Line]:
+    """The speech by its rows: those of a tear, or else below the body.
+
+    If there is room below the body, an empty row stands above the speech, and the row of the key below it.
+    """
+    if tear:
+        return dict(enumerate(speech_lines(scene, width, len(tear.speech)), tear.speech.start))
     used = len(body.canvas.rows)
     lines = speech_lines(scene, body.canvas.width, min(room - used, MOST_ROWS))
     usual = min(body.stage.body.bottom + 1, room - len(lines) - 1)
