@@ -268,6 +268,9 @@ class NodeEngine:
         self._no_decisions.free()
         for journal in self.first_journals.values():
             journal.free()
+        self._forget_steps()
+
+    def _forget_steps(self) -> None:
         for state in self._interned_states.values():
             state.steps.clear()
 
@@ -517,6 +520,12 @@ class CachedNodes(NodeEngine):
         if watcher.get() is not None:
             self._coverage_states = LocalStates(cast, remembers=False)  # its states leave out decisions
         super().__init__(cast)
+
+    def __del__(self) -> None:
+        # If a node's state never repeats, the cached steps link all states of a run into one long chain. Python would
+        # free that chain by recursion, which overflows the stack of a browser.
+        if hasattr(self, "_interned_states"):  # An error may have ended the constructor early.
+            self._forget_steps()
 
     @property
     def is_full(self) -> bool:

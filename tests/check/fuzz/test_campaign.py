@@ -146,6 +146,19 @@ def count_what_a_discarded_cache_leaves() -> None:
     assert remembered() < before / 2, f"{remembered()} of {before} objects are left"
 
 
+def test_a_dropped_engine_leaves_no_chain_of_states() -> None:
+    """Python frees a chain by recursion, for which a browser's stack is too small."""
+    cast = paxos.cast()
+    campaign = Campaign(cast, menu_of(cast))
+    campaign.learns_first = False
+    campaign.run([1])
+    states = list(campaign._engine.first_states().values())
+    assert any(state.steps for state in states)
+    del campaign
+    gc.collect()
+    assert not any(state.steps for state in states)
+
+
 def remembered() -> int:
     """Objects in memory for the states of nodes."""
     return sum(isinstance(thing, NodeState | Observation) for thing in gc.get_objects())
