@@ -150,7 +150,7 @@
         if (error.name === "AbortError" || !record.log.some((event) => event.started)) throw error;
         if (STACK_IS_FULL.test(error.died) && depths.length > 1) { depths.shift(); continue; }
         record.stack = error.where ?? (error.died === "silent" ? "unknown" : "");
-        if (!/exit/i.test(error.died)) record.returncode = -9; // as if the system had ended it
+        if (!/exit/i.test(error.died)) record.returncode = -9; // as if the system had ended it; verdicts.py words that for a page
       }
       records.push(record);
     }

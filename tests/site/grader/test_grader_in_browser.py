@@ -156,6 +156,49 @@ def test_code_that_ends_the_worker_leaves_the_other_exercises_their_points(tab, 
     assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
 
 
+@pytest.mark.soak_only(ci_runs="test_code_that_ends_the_worker_leaves_the_other_exercises_their_points")
+def test_a_test_that_fills_the_stack_at_every_depth_is_left_to_the_installed_program(tab):
+    long_chain = "chain = None\nfor _ in range(20_000): chain = [chain]\ndel chain"
+    selected = ["test_exercise.py::TestSendingCaller::test_the_caller_asks_the_server_and_reports_success"]
+    (test,) = tab.at(PING.name).grade(sending(long_chain), selected=selected)["tests"]
+    assert test["status"] == "unjudged"
+    assert "consensus-lab grade 00_ping.zip 1" in test["sentence"]
+
+
+FALLS_ASLEEP = """
+from dataclasses import dataclass
+
+from consensus_lab.protocols.raft.messages import ElectionTimeout
+from consensus_lab.protocols.raft.pipelining import PipelinedServer
+from consensus_lab.protocols.raft.snapshots import SnapshotServer
+
+@dataclass
+class Server(SnapshotServer, PipelinedServer):
+    probes = False
+    quiet: int = 0
+
+    @property
+    def term(self):
+        return self.current_term
+
+    def append_entries(self, request, ctx):
+        super().append_entries(request, ctx)
+        self.quiet = 0 if request.entries else self.quiet + 1
+        if self.quiet > 100:
+            ctx.cancel_timer(ElectionTimeout())
+"""
+
+
+@pytest.mark.soak_only(
+    ci_runs="test_a_dropped_engine_leaves_no_chain_of_states", in_file="tests/check/fuzz/test_campaign.py"
+)
+def test_a_long_failing_run_whose_states_never_repeat_gets_its_verdict(tab):
+    selected = ["test_exercise.py::TestLeader::test_a_majority_goes_on_alone"]
+    (test,) = tab.at("21_log").grade(FALLS_ASLEEP, selected=selected)["tests"]
+    assert test["status"] == "fail"
+    assert "OneLeads" in test["sentence"]
+
+
 def test_many_short_limits_in_a_row_do_not_count_as_being_stuck(tab):
     code = """import consensus_lab.scenarios.time_limit as limits
 while limits.processor_time() < 6:

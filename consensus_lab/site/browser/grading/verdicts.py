@@ -8,7 +8,7 @@ import sys
 import textwrap
 from collections.abc import Iterator
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -22,10 +22,11 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.reports import Result
-from consensus_lab.grading.runner.child_process import Running, lab_options
+from consensus_lab.grading.runner.child_process import KILLED, Running, lab_options
 from consensus_lab.grading.runner.events import Events
 from consensus_lab.grading.runner.ready_session import run_pytest
 from consensus_lab.grading.workbook import Workbook
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.replay import recorded_scenario
@@ -38,6 +39,14 @@ FILE_AND_LINE = re.compile(
 """Matches a place in the student's folder. The errors of the kernel and of the loader give it only in their text."""
 ANY_LINE = re.compile(rf"{FILE_AND_LINE.pattern}|(?P<python_word>(?:on|at) line )(?P<python_number>\d+)")
 """The same, or a line that Python names inside a syntax error, as in "after 'if' statement on line 33"."""
+CRASHED = (
+    "The browser could not finish this test, but the installed program can. Download the folder as a zip, and run "
+    "`{command}`."
+)
+CRASHED_IN_STEP = (
+    'The browser could not finish this test, but the installed program can. Follow the link "Saved in this browser '
+    'only", download the folder as a zip there, and run `{command}`.'
+)
 
 
 def verdict(
@@ -67,7 +76,8 @@ def verdict(
         report = grade(workbook, start=start_process, **options).strict()
     except AskAgain:
         return None
-    tests = [_test_entry(result, traces, editor) for result in report.results]
+    explained = [_with_crash_explained(result, report.lesson, is_step=bool(editor)) for result in report.results]
+    tests = [_test_entry(result, traces, editor) for result in explained]
     exercises = {
         name: {"passed": name in report.passed, "earned": sum(result.earned for result in results)}
         for name, results in report.exercises.items()
@@ -86,6 +96,15 @@ def verdict(
         "halved": report.halved,  # A step shows no points, so it leaves these warnings out.
         "printed": outputs[0] if outputs else "",
     }
+
+
+def _with_crash_explained(result: Result, lesson: str, *, is_step: bool) -> Result:
+    """The page reports a crash of its Python as a killed process, for which the grader would blame the memory."""
+    if result.status != "unjudged" or result.message != tr(KILLED):
+        return result
+    sentence = CRASHED_IN_STEP if is_step else CRASHED
+    command = f"consensus-lab grade {lesson}.zip {result.exercise_number}"
+    return replace(result, message=tr(sentence, command=command))
 
 
 def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> Json:
