@@ -208,7 +208,7 @@ def outgrown(error: BaseException, finding: Finding) -> Finding:
     if isinstance(error, TimeLimit):
         why = translated(str(error)).rstrip("?？")  # The error ends in a question, which is continued below.
     else:
-        why = tr("it ran out of memory; is there such a loop")
+        why = tr("it ran out of memory; is there a loop that never ends")
     claim = tr("{why}, or a field that grows at every step?", why=why)
     return replace(finding.because(claim), kind=NeverEnds)
 
