@@ -5,12 +5,13 @@ The course's last page (`whole_page`) has the same picture, with the lock on top
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from consensus_lab.board.terminal import Span, Spot
 from consensus_lab.board.terminal.canvas import Area, Canvas, length_of
 from consensus_lab.board.text import shortened
 from consensus_lab.language.escaping import one_line
+from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
@@ -46,7 +47,7 @@ SEATED_PARTS = sorted(PARTS, key=lambda part: list(SEATS).index(part.name))
 """The parts in reading order. Their keys are the digits from 1."""
 MARKS = {
     "failed": Span("✗", "red", bold=True),
-    "untested": Span("?", "amber", bold=True),
+    "untested": Span("●", "amber"),
     "noted": Span("!", "amber", bold=True),
     "passed": Span("✓", "green", bold=True),
     "idle": Span("○", "grey"),
@@ -79,8 +80,8 @@ def parts_page(
         sheet = sheet.to(2).say(_summary(own, calls), width, bold=True)
         unused = [name for name in own.written if calls is not None and not calls.get(name)]
         if unused:
-            line = tr("Not called so far: {rules}", rules=", ".join(unused))
-            sheet.say(shortened(line, width - 2 * MARGIN), width, "grey")
+            line = row_of_names(lambda rules: tr("Not called so far: {rules}", rules=rules), unused, width)
+            sheet.say(line, width, "grey")
     sheet = sheet.to(max(len(sheet.lines), 4))
     sheet.add(_picture(own, calls, chosen, width, spacing))
     sheet = sheet.to(len(sheet.lines) + 1)
@@ -92,6 +93,18 @@ def parts_page(
         for note in own.notes:
             sheet.say(one_line(note), width, "amber")
     return sheet
+
+
+def row_of_names(sentence_on: Callable[[str], str], names: Sequence[str], width: int) -> str:
+    """A sentence that lists as many whole names as fit into one row, and counts the others."""
+    for count in range(len(names), 0, -1):
+        listed = list(names[:count])
+        if count < len(names):
+            listed.append(tr("and {count} more", count=len(names) - count))
+        row = sentence_on(tr(", ").join(listed))
+        if columns(row) <= width - 2 * MARGIN:
+            break
+    return row
 
 
 def _summary(own: OwnRules, calls: Calls) -> str:

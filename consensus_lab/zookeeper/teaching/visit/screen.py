@@ -186,17 +186,20 @@ class ChoosingScreen(GuideScreen):
         self.own = own
         self.parts = parts
         self.chosen: ServerPart | None = None
-        self._suspects: Sequence[WrittenRule] = []
+        self._suspects: Sequence[WrittenRule] = []  # the rules that Enter offers to repair
+        self._untested: Sequence[WrittenRule] = []  # those that it offers to test, if none needs a repair
 
     def _button(self) -> Offer:
         if self.chosen is not None:
             _, lesson, exercise = self.own.next_rule(self.chosen) or self.chosen.rules[0]
             title = unit_with(lesson, exercise).title
             return tr("Enter: open “{title}”", title=title), f"lesson({lesson!r}, {exercise!r})"
-        for culprit in self._suspects:
-            if culprit.asked in (*RULES, *REPEATED, *LOCK_RULES):  # Otherwise no lesson has its code.
-                action = f"lesson({culprit.lesson!r}, {culprit.exercise!r})"
-                return tr("Enter: repair rule {rule}", rule=culprit.name), action
+        for rule in (*self._suspects, *self._untested):
+            if rule.asked in (*RULES, *REPEATED, *LOCK_RULES):  # Otherwise no lesson has its code.
+                action = f"lesson({rule.lesson!r}, {rule.exercise!r})"
+                if rule in self._suspects:
+                    return tr("Enter: repair rule {rule}", rule=rule.name), action
+                return tr("Enter: test rule {rule}", rule=rule.name), action
         return self._way_on()
 
     def _way_on(self) -> Offer:

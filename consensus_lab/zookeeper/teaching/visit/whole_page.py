@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from consensus_lab.board.terminal import Span
@@ -12,15 +12,15 @@ from consensus_lab.language.sentences import counted, tr
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.steps.layout import heading
-from consensus_lab.zookeeper.teaching.own_server.blame import names_of, unready
 from consensus_lab.zookeeper.teaching.own_server.parts import GIVEN_LOCK_RULE, LOCK, LOCK_RULES, ServerPart
-from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule
+from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, WrittenRule
 from consensus_lab.zookeeper.teaching.visit.parts_page import (
     BOX_HEIGHT,
     SEATED_PARTS,
     PartsPicture,
     draw_link,
     legend_of,
+    row_of_names,
     rules_sheet,
     status_of,
     write_centered,
@@ -49,11 +49,8 @@ class WholeRun(NamedTuple):
         lock = LOCK._replace(rules=LOCK_RULES) if GIVEN_LOCK_RULE.name in self.own.written else LOCK
         return [*SEATED_PARTS, lock]
 
-    @property
-    def doubtful(self) -> list[WrittenRule]:
-        """The rules that have not passed their tests, beginning with those that have failed one."""
-        rules = [rule for rule in self.own.written.values() if rule.verdict != "passed"]
-        return sorted(rules, key=lambda rule: rule.verdict != "failed")
+    def rules_with(self, verdict: Verdict) -> list[WrittenRule]:
+        return [rule for rule in self.own.written.values() if rule.verdict == verdict]
 
 
 def whole_page(run: WholeRun, chosen: ServerPart | None, width: int, height: int) -> Sheet:
@@ -100,12 +97,16 @@ def _centered(spans: Sequence[Span], width: int) -> Sheet:
 
 def _remarks(run: WholeRun, width: int) -> Sheet:
     """What this run does not vouch for, and how to use the servers. Each doubt gets one row."""
-    doubts = unready(run.own.written.values())
-    if run.doubtful:
-        doubts.insert(0, tr("Still to pass their tests: {rules}.", rules=names_of(run.doubtful)))
+    with_notes = [rule for rule in run.own.written.values() if rule.shortcomings]
+    doubts: list[tuple[list[WrittenRule], Callable[[str], str]]] = [
+        (run.rules_with("failed"), lambda names: tr("Still to pass their tests: {rules}.", rules=names)),
+        (run.rules_with("untested"), lambda names: tr("Not tested yet: {rules}.", rules=names)),
+        (with_notes, lambda names: tr("Not ready for real use: {rules}.", rules=names)),
+    ]
     sheet = Sheet()
-    for doubt in doubts:
-        sheet.say(shortened(doubt, width - 2 * MARGIN), width, "amber")
+    for rules, sentence_on in doubts:
+        if rules:
+            sheet.say(row_of_names(sentence_on, [rule.name for rule in rules], width), width, "amber")
     if run.trouble:
         return sheet
     advice = Span(tr("To run these servers for kazoo or zkCli:"))

@@ -75,7 +75,9 @@ class LastScreen(ChoosingScreen):
     def __init__(self, run: WholeRun, suspects: Sequence[WrittenRule]) -> None:
         super().__init__(run.own, run.parts)
         self.run = run
-        self._suspects = [*suspects, *run.doubtful]  # A project comes only after the rules have passed their tests.
+        # A project comes only after the rules have passed their tests.
+        self._suspects = [*suspects, *run.rules_with("failed")]
+        self._untested = run.rules_with("untested")
         self._project = next_project(Folders(self.app.preferences).find)
 
     def sheet(self, width: int, height: int) -> Sheet:

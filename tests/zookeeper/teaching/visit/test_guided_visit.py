@@ -315,10 +315,10 @@ def test_the_parts_show_each_verdict_and_fit_a_small_window(tmp_path: Path) -> N
     own = solutions(tmp_path, "06_zab")
     for name, verdict in {"log_proposal": "passed", "may_commit": "failed"}.items():
         own.written[name] = own.written[name]._replace(verdict=verdict)
-    assert "✓✗????? yours" in parts_page(own, None, None, 80, 24).plain()
+    assert "✓✗●●●●● yours" in parts_page(own, None, None, 80, 24).plain()
     for part in SEATED_PARTS:
         page = parts_page(own, {"may_commit": 3, "truncate": 1}, part, 80, 24)
-        assert "✓✗????? 4 calls" in page.plain()
+        assert "✓✗●●●●● 4 calls" in page.plain()
         assert all(rule.name in page.plain() for rule in part.rules)
         assert len(page.lines) < 24
 

@@ -77,6 +77,11 @@ async def test_the_learners_lock_changes_hands_on_the_learners_servers(tmp_path:
         await visitor.until(lambda: "Enter: repair rule may_commit" in visitor.text)
         await visitor.app.pop_screen()
 
+        untested = with_verdicts(doubtful, succeeds="untested", may_commit="passed")
+        await visitor.app.push_screen(LastScreen(run._replace(own=untested), suspects=[]))
+        await visitor.until(lambda: "Enter: test rule succeeds" in visitor.text)
+        await visitor.app.pop_screen()
+
         await visitor.pilot.press("enter")
         await visitor.until(lambda: visitor.app.return_code == 0)
     assert visitor.app.chosen_lesson == "21_log"
@@ -145,6 +150,14 @@ def test_a_rule_that_has_failed_or_has_a_note_gets_no_tick_for_running(own: OwnR
     assert "Still to pass their tests: may_commit." in words
     assert "Not ready for real use: stand_in_line." in words
     assert "✓" not in words
+
+
+def test_untested_rules_are_named_whole_and_not_called_wrong(own: OwnRules):
+    with_verdicts(own, **dict.fromkeys(own.written, "untested"))
+    words = words_of(run_of(own, dict.fromkeys(own.written, 3)))
+    listed, others = re.search(r"Not tested yet: (.*), and (\d+) more\.", words).groups()
+    assert listed.split(", ") == list(own.written)[: -int(others)]
+    assert not re.search("[?…✓]|Still to pass", words)
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
