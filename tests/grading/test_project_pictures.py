@@ -17,7 +17,8 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pictures.failures import picture_of
 from consensus_lab.grading.pictures.servers import ServerRows
 from consensus_lab.grading.pictures.steps import StepWords
-from consensus_lab.grading.projects.runs import refute_exception, survives, survives_script
+from consensus_lab.grading.projects.runs import survives, survives_script
+from consensus_lab.grading.projects.searches import _refute_story
 from consensus_lab.grading.reports import Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast, Process, Start, upon
@@ -114,7 +115,7 @@ def by_script(servers: Cast):
 
 
 def by_model_checker(servers: Cast):
-    refute_exception(explore(servers, timeouts=9, engine="python").judge(Always(servers.invariants)).story)
+    _refute_story(explore(servers, timeouts=9, engine="python").judge(Always(servers.invariants)).story)
 
 
 def failure_of(rules: str, judge=by_fuzzer) -> Result:

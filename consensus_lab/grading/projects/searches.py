@@ -18,8 +18,7 @@ from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.story import Story
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.grading.judged import notes, tally
-from consensus_lab.grading.projects.guards import GUARDS
-from consensus_lab.grading.projects.runs import judging, refute, refute_run
+from consensus_lab.grading.projects.runs import judging, refute, refute_exception
 from consensus_lab.kernel import Cast
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.sim import Pick
@@ -93,8 +92,7 @@ def _refute_story(story: Story) -> NoReturn:
     trail = tuple(Pick(step.choice, step.world.now) for step in story.trace)
     violations = story.trace[-1].world.violations() if story.trace else ()
     if not violations:  # A rule has raised an error in the step after these.
-        sentence = GUARDS.get().broken or in_clauses(story.ending)
-        refute_run(story.cast, trail, sentence)
+        refute_exception(story)
     failure = Failure(0, CALM, InvariantViolated(violations[0]), trail)
     origin = tr("The model checker found this run. It lets messages be delayed, and timers fire, at any time.")
     refute(Campaign(story.cast, menu=()), failure, remark=origin)
