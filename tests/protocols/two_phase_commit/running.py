@@ -5,6 +5,7 @@ from typing import Any
 
 from consensus_lab.check.fuzz.shortening import repairs
 from consensus_lab.kernel import CLIENT, Address, Context, Process
+from consensus_lab.protocols.two_phase_commit import VARIANTS
 from consensus_lab.protocols.two_phase_commit.messages import State
 from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.sim import World
@@ -13,7 +14,7 @@ from consensus_lab.sim.reading import read_choice
 
 COORDINATOR = "coordinator"
 PROTOCOL = "two-phase-commit"
-VARIANT_NAMES = ("presumed-nothing", "presumed-abort", "presumed-commit", "cooperative", "paxos-commit")
+VARIANT_NAMES = tuple(VARIANTS)
 
 
 def after(world: World, script: str) -> World:

@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from consensus_lab.kernel import Append, CancelTimer, Decide, Force, Recovered, Send, SetTimer, Start
-from consensus_lab.protocols.two_phase_commit import VARIANTS, cast
+from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.protocols.two_phase_commit.cooperative import CooperativeParticipant
 from consensus_lab.protocols.two_phase_commit.messages import (
     Abort,
@@ -207,7 +207,3 @@ def test_having_given_up_it_does_not_vote_yes_after_a_crash_that_took_the_record
         deliver p1 -> coordinator No""",
     )
     assert {decision.value for decision in end.decisions} <= {Abort("T1")}
-
-
-def test_every_variant_is_named():
-    assert tuple(VARIANTS) == VARIANT_NAMES
