@@ -15,7 +15,6 @@ from consensus_lab.problems.formats import case_name, of_case
 from consensus_lab.problems.problem import (
     BALANCE_OF,
     EDITION,
-    FIRST_EDITION_OF,
     IN_CASES,
     UNEVEN,
     Balance,
@@ -127,9 +126,8 @@ def _archive_for(kind: Kind, edition: int) -> ArchivedEdition | None:
 
 
 def _is_in_edition(kind: Kind, edition: int) -> bool:
-    if archived := _archive_for(kind, edition):
-        return archived.has(kind.__name__)
-    return FIRST_EDITION_OF.get(kind, 1) <= edition
+    archived = _archive_for(kind, edition)
+    return archived is None or archived.has(kind.__name__)
 
 
 def _interleaved(groups: list[list[Kind]]) -> list[Kind]:

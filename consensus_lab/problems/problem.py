@@ -37,7 +37,6 @@ UNEVEN: set[object] = set()  # kinds in which chance favors one answer, so the d
 IN_CASES: set[object] = set()  # kinds that show three draws side by side, unless a `Balance` applies
 ASKING_FOR_SCHEDULE: set[object] = set()  # kinds whose answer is a schedule
 BALANCE_OF: dict[object, Balance] = {}
-FIRST_EDITION_OF: dict[object, int] = {}  # the edition that added a kind of another package, unless it is the first
 
 
 class ProblemRandom(Random):
@@ -243,18 +242,6 @@ def in_cases(kind: Draw) -> Draw:
 def asks_for_schedule(kind: Draw) -> Draw:
     """Mark a generator of problems that have `outcomes`, so that ``problems --list`` can point it out."""
     ASKING_FOR_SCHEDULE.add(kind)
-    return kind
-
-
-def since_edition_2(kind: Draw) -> Draw:
-    """Mark a generator of problems that the sheets of edition 1 do not have."""
-    FIRST_EDITION_OF[kind] = 2
-    return kind
-
-
-def since_edition_3(kind: Draw) -> Draw:
-    """Mark a generator of problems that the sheets of editions 1 and 2 do not have."""
-    FIRST_EDITION_OF[kind] = 3
     return kind
 
 

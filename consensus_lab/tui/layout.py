@@ -21,8 +21,6 @@ SHORT = 20
 TALL = 34
 """From this height on, one column has room for three panes."""
 
-PANES = ("diagram", "nodes", "queue", "rule", "branches")
-
 
 @dataclass(frozen=True)
 class Layout:

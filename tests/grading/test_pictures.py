@@ -12,11 +12,12 @@ from consensus_lab.board.text import width_of
 from consensus_lab.cli.grade_report import not_passed, picture_lines
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.pictures.demands import is_met
+from consensus_lab.grading.pictures.demands import _offends, _omission
 from consensus_lab.grading.pictures.files import store_picture, stored_picture
 from consensus_lab.grading.projects.bank import hand_in, known_bugs
 from consensus_lab.grading.promises import judge
-from consensus_lab.grading.promises.deeds import deeds_of, extras_among
+from consensus_lab.grading.promises.deeds import Deed, deeds_of, extras_among
+from consensus_lab.grading.promises.due import Demand, matches
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.language.escaping import STYLE_OR_CONTROL
 from consensus_lab.presentation.comparison import Comparison, comparison_from_json
@@ -363,6 +364,17 @@ def test_a_stored_picture_belongs_to_one_trace(early_vote, tmp_path):
     assert stored_picture(trace) == early_vote
     trace.write_text("another run")
     assert stored_picture(trace) is None
+
+
+def is_met(demand: Demand, deeds: list[Deed]) -> bool:
+    """Whether these deeds meet a demand about messages, records or decisions. Any other demand counts as met.
+
+    So does `due.nothing_else`, which depends on the other demands; see `extras_among`.
+    """
+    if demand.mode == "never":
+        return not any(_offends(deed, demand, [demand]) for deed in deeds)
+    fitting = [deed for deed in deeds if deed.kind == demand.kind and matches(demand.what, deed.value)]
+    return not _omission(demand, fitting, [demand])
 
 
 @pytest.mark.soak(in_ci=["01", "03"], covering="a commit protocol and a consensus protocol")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.tui.layout import LEAST_COLUMN, PANES, arrange
+from consensus_lab.tui.layout import LEAST_COLUMN, arrange
 
 WIDTHS, HEIGHTS, LANES = st.integers(20, 400), st.integers(5, 120), st.integers(1, 30)
 OFFERED = st.sampled_from([(), ("display-0",), ("display-0", "display-1")])
@@ -35,6 +35,6 @@ def test_the_lanes_have_as_much_room_beside_panes_as_in_a_window_of_80_columns(w
 @given(WIDTHS, HEIGHTS, LANES, OFFERED)
 def test_every_pane_has_a_place_or_its_turn_and_every_column_is_wide_enough(width, height, lanes, offered) -> None:
     layout = arrange(width, height, lanes, offered)
-    assert layout.fixed | set(layout.turns) == {*PANES, *offered}
+    assert layout.fixed | set(layout.turns) == {"diagram", "nodes", "queue", "rule", "branches", *offered}
     assert not layout.fixed & set(layout.turns)
     assert width - layout.diagram >= layout.columns * LEAST_COLUMN

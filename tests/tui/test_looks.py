@@ -10,7 +10,6 @@ from textual.widgets import Input
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.tui.keys import every_key
-from consensus_lab.tui.layout import PANES
 from consensus_lab.tui.opening import open_session
 from tests.tui.screens import (
     SIZES,
@@ -63,7 +62,7 @@ async def test_a_protocol_that_the_screen_has_never_met(golden) -> None:
 async def test_every_pane_has_its_turn_on_a_narrow_screen(golden) -> None:
     async with running(scenario(), SIZES["narrow"]) as (app, pilot):
         await do(app, pilot, "travel(7)")
-        for view in PANES[1:]:
+        for view in ("nodes", "queue", "rule", "branches"):
             while app.stepping.view != view:
                 await do(app, pilot, "view")
             golden(GOLDEN / f"view-{view}.txt", screen_text(app))

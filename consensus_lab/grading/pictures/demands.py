@@ -110,17 +110,6 @@ def _omission(demand: Demand, deeds: Sequence[Deed], demands: Sequence[Demand]) 
     return tr("does not write {record}", record=text)
 
 
-def is_met(demand: Demand, deeds: Sequence[Deed]) -> bool:
-    """Whether these deeds meet a demand about messages, records or decisions. Any other demand counts as met.
-
-    So does `due.nothing_else`, which depends on the other demands; see `extras_among`.
-    """
-    if demand.mode == "never":
-        return not any(_offends(deed, demand, [demand]) for deed in deeds)
-    fitting = [deed for deed in deeds if deed.kind == demand.kind and matches(demand.what, deed.value)]
-    return not _omission(demand, fitting, [demand])
-
-
 # -- what the exercise requires ----------------------------------------------------------------------------------------
 
 

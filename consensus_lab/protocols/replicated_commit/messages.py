@@ -5,6 +5,8 @@ from __future__ import annotations
 from typing import Any
 
 from consensus_lab.kernel import Address, client, message
+
+# Stories and traces can name the clients' messages, because this module imports them.
 from consensus_lab.kernel.client import Answered, AskAgain, Call, Called
 from consensus_lab.presentation.labels import shown, worded_in
 from consensus_lab.protocols.two_phase_commit.messages import (
@@ -134,9 +136,6 @@ class Applied:
 
 
 # -- for screens and checks, not for the rules -----------------------------------------
-
-OF_CLIENTS = (Call, Called, Answered, AskAgain)
-"""Stories and traces can name these, because this module imports them."""
 
 shown(Lock, key_fields=("tx", "change"))
 worded_in(".teaching.words.messages", __name__)
