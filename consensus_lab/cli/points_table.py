@@ -43,6 +43,7 @@ class PointsTable:
             label = tests[0]["title"]
             if tested.book is not None and name:
                 main = main_exercises(tested.book.lesson)
+                label = tested.book.lesson.heading_of_tests(name, label)
                 label = exercise_label(number_of(tested.book, name), name, label, main, is_extra=tests[0]["extra"])
             rows.append(self._row(tests, label))
         return rows

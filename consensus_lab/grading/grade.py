@@ -300,6 +300,8 @@ class Grading:
         hidden = runs[1] if len(runs) > 1 else Events()
         # `collected` has an entry for each test. Mark those of the hidden tests as such.
         hidden.collected = [entry | {"hidden": True} for entry in hidden.collected]
+        for entry in visible.collected:
+            entry["title"] = lesson.heading_of_tests(entry["exercise"], entry["title"])
         for events in (visible, hidden):
             self._judged.explain(events)
             excuse_absent(self._book, events)

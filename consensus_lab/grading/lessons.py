@@ -351,6 +351,15 @@ class Lesson:
                     exercises.append(_read_exercise(len(exercises) + 1, node))
         return tuple(exercises)
 
+    def heading_of_tests(self, exercise: str, documented: str) -> str:
+        """The heading of an exercise's tests in a report. `documented` is the one that their class has.
+
+        The title in exercise.py decides, so that it can be reworded in one place. The tests may only shorten it.
+        """
+        titles = {each.name: each.question for each in self.exercises}
+        title = titles.get(exercise, "")
+        return documented if not title or title.startswith(documented) else title
+
     def needed_by_tests(self, exercise: str) -> tuple[str, ...]:
         """The names of the other exercises whose classes the tests of this one run, too."""
         return _exercises_in_tests(self.read("test_exercise.py"), exercise, self.exercises)

@@ -44,7 +44,7 @@ def describe_test(item: pytest.Item) -> CollectedTest:
         "id": item.nodeid,
         "name": name,
         "exercise": exercise_of(item),
-        "title": translated(first_line(_class_of(item))) or item.path.name,  # the heading of its exercise
+        "title": translated(first_line(_class_of(item))) or item.path.name,  # see `Lesson.heading_of_tests`
         "points": float(mark.args[0]) if mark.args else 1.0,
         "rubric": mark.kwargs.get("rubric", ""),
         "hidden": bool(mark.kwargs.get("hidden", False)),
