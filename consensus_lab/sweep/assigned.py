@@ -6,7 +6,6 @@ from collections import Counter
 from dataclasses import replace
 
 from consensus_lab.classroom.submissions import Submissions
-from consensus_lab.grading.grade import grade
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.kinds import exercises_of
 from consensus_lab.sweep.sweep import Sweep
@@ -50,9 +49,7 @@ class _MarkSheet:
         by_lesson = {row["lesson"]: row["exercises"] for row in graded if row["exercises"]}
         for lesson in assignment.lessons:
             if lesson.name not in by_lesson:
-                report = report_without_work(
-                    lesson, self._exercises[lesson.name], lambda book, names: grade(book, assigned=names)
-                )
+                report = report_without_work(lesson, self._exercises[lesson.name])
                 by_lesson[lesson.name] = list(exercises_of(report, absent=()))
         self._worth = {
             Task(lesson, exercise["exercise"]): exercise["max_score"]

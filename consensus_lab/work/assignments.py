@@ -5,10 +5,8 @@ Each of these exercises counts in full, even one that is extra credit in its les
 
 from __future__ import annotations
 
-import tempfile
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.lessons import Lesson
@@ -78,7 +76,7 @@ class Assignment:
             if lesson.name in books:
                 yield grade_lesson(books[lesson.name], exercises[lesson.name])
             else:
-                yield report_without_work(lesson, exercises[lesson.name], grade_lesson)
+                yield report_without_work(lesson, exercises[lesson.name])
 
     def joined(self, reports: Sequence[Report], submission: str) -> Report:
         """One report on all lessons. A test's number begins with that of its lesson, as in 03.2.1."""
@@ -124,15 +122,11 @@ def tasks_of(unit: Unit) -> list[Task]:
     return list(dict.fromkeys(Task(lesson.name, step.exercise) for lesson, step in unit.main if step.exercise))
 
 
-def report_without_work(lesson: Lesson, exercises: list[str], grade_lesson: GradeLesson) -> Report:
-    """A report in which all of these exercises have failed. Only their tests know their points, so these run, too."""
-    with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
-        empty_file = Path(folder, "exercise.py")
-        empty_file.touch()
-        report = grade_lesson(Workbook(lesson, empty_file), exercises)
+def report_without_work(lesson: Lesson, exercises: list[str]) -> Report:
+    """A report in which all of these exercises have failed. Their tests are collected for their points, but not run."""
+    from consensus_lab.grading.grade import grade_text  # Whoever only counts progress need not load the grader.
+
+    report = grade_text(lesson, "", assigned=exercises, collects_only=True)
     message = tr("There is no work on lesson {lesson}.", lesson=lesson.name)
-    results = [
-        replace(result, status="fail", earned=0.0, written=False, unsafe=False, message=message, parts=None)
-        for result in report.results
-    ]
+    results = [replace(result, status="fail", written=False, message=message) for result in report.results]
     return Report(lesson.name, "", tuple(results), left_out=report.left_out)

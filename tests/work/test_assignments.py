@@ -6,13 +6,15 @@ import os
 import subprocess
 import sys
 import zipfile
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.work.assignments import Assignment
+from consensus_lab.work.assignments import Assignment, report_without_work
 from consensus_lab.work.packs import pack
 from tests.cli.test_commands import invoke
 from tests.sweep.test_downloads import GRADEBOOK, listed
@@ -34,6 +36,16 @@ def test_the_path_has_the_exercises_of_its_main_steps_and_no_other():
     assert [name[:2] for name in exercises] == ["01", "02", "03", "05", "06", "07", "08", "09", "12"]
     assert exercises["12_locks"] == ["ExclusiveLock", "SturdyLock", "FencedStore"]
     assert Assignment.of(["Paxos", "03_paxos", " tree"]).name == "paxos+tree"
+
+
+def test_a_missing_lesson_has_the_rows_of_an_empty_file_although_no_test_runs():
+    lesson = find_lesson("ping")
+    assigned = ["WaitingCaller", "BookingServer"]
+    missing = report_without_work(lesson, assigned)
+    empty = grade_text(lesson, "", assigned=assigned).strict()
+    assert (missing.status, missing.points) == ("fail", "0 of 7 points")
+    for row, graded in zip(missing.results, empty.results, strict=True):
+        assert row == replace(graded, message="There is no work on lesson 00_ping.", written=False, duration=0)
 
 
 @pytest.mark.parametrize(

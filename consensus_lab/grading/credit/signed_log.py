@@ -85,6 +85,7 @@ class Orders:
     assigned: list[str] = field(default_factory=list)  # if any, only these exercises count, and none as an extra
     selected: list[str] = field(default_factory=list)  # the ids of the tests to run; if it is empty, all are run
     done: list[str] = field(default_factory=list)  # the ids of the tests that an earlier process has run
+    collects_only: bool = False  # List the tests, but run none of them.
     is_additional: bool = False  # The tests are not the lesson's. They need no `points` mark, and are kept secret.
     briefly: bool = False  # Stop each exercise at its first failure. That gives a verdict, but no meaningful points.
     explain: bool = True  # Spend extra time on explaining failures. It is off when an author checks a lesson.

@@ -116,7 +116,7 @@ class LoggedRun:
             items[:] = [item for item in items if item.nodeid in orders.selected]
         # The ledger's hook runs at this `yield`. It must list all selected tests, even those that have already run.
         yield
-        items[:] = [item for item in items if item.nodeid not in orders.done]
+        items[:] = [] if orders.collects_only else [item for item in items if item.nodeid not in orders.done]
         collected = list(self._ledger.graded_tests.values())
         if orders.assigned:
             collected = [test | {"extra": False} for test in collected]

@@ -82,7 +82,9 @@ class ChildProcesses:
         while True:
             progress_before = self._progress()
             cause_of_death = self._run_one()
-            if time.monotonic() > self.deadline:
+            if self.orders.collects_only:
+                self.events.end(self.events.unfinished, Ending("skip", "", is_skipped=True))
+            elif time.monotonic() > self.deadline:
                 self.events.end(self.events.unfinished, Ending("fail", tr(TIME_IS_UP), cut_short=True))
             elif self.events.interrupted is not None:  # The process died in the middle of this test.
                 self._fail_or_retry(self.events.interrupted, cause_of_death)
