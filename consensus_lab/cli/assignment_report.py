@@ -25,18 +25,22 @@ def grade_assignment(
 ) -> list[Report]:
     """Grade the assigned exercises of each lesson with these options of `grade`, and store what has passed."""
 
+    def show_progress(exercise: str = "", *_counts: int) -> None:
+        progress.show(f"{lessons[len(reports)].name} {exercise}", len(reports))
+
     def grade_lesson(book: Workbook, exercises: list[str]) -> Report:
-        progress.show(book.lesson.name, len(reports))
-        report = grade(book, assigned=exercises, **options)
+        report = grade(book, assigned=exercises, follow=show_progress, **options)
         report = report if is_lenient else report.own_work()
-        if book in books.values():
-            Folders.of_user().remember_grading(book, report)
+        Folders.of_user().remember_grading(book, report)
         return report.with_absent_failed()
 
     reports: list[Report] = []
-    with ProgressLine(total=len(assignment.lessons)) as progress:
-        for report in assignment.reports(books, grade_lesson):
-            reports.append(report)
+    lessons = assignment.lessons
+    with ProgressLine(total=len(lessons)) as progress:
+        coming_reports = assignment.reports(books, grade_lesson)
+        for _ in lessons:
+            show_progress()
+            reports.append(next(coming_reports))
     return reports
 
 

@@ -22,6 +22,7 @@ from consensus_lab.cli.arguments import (
 )
 from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
 from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_out_missing_dot, print_lines, tell
+from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failing_case import play_again
@@ -172,21 +173,28 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
         print_lines(how_to_start(workbook.lesson), "")
     printer = StagePrinter(workbook, only, options["every"], strict=strict, is_silent=prints_json)
     if own_tests is not None:
-        from consensus_lab.grading.authoring.own_tests import grade_own_tests  # Only this option needs the fuzzer.
-
-        report = grade_own_tests(workbook.lesson, own_tests, **limits)
+        report = grade_tests_of_student(workbook, own_tests, limits)
     elif workbook.lesson.is_project and not (tests or options["coverage"]):
         with printer:
             workers = usable_cores(options["workers"])
             report = grade_stages(workbook, printer, workers=workers, strict=is_for_credit, **limits)
     else:
-        report = grade(workbook, start=start, coverage=options["coverage"], tests=tests, strict=is_for_credit, **limits)
+        settings = limits | {"coverage": options["coverage"], "tests": tests, "strict": is_for_credit}
+        with ProgressLine(with_time=False) as progress:  # The tests differ too much in length for an estimate.
+            report = grade(workbook, start=start, follow=progress.show, **settings)
     report = report if strict is False else report.own_work()  # Only --lenient gives points for calling our solution.
     storage_error = "" if own_tests else Folders.of_user().remember_grading(workbook, report)
     write_reports(report, options["reports"], None if prints_json else options["json_file"], strict)
     notes = closing_notes(report, is_for_credit, storage_error)
     report = report.strict() if strict else report
     return finish(report, notes, printer, as_json=prints_json, of_own_tests=bool(own_tests))
+
+
+def grade_tests_of_student(workbook: Workbook, tests: Path, limits: dict[str, Any]) -> Report:
+    from consensus_lab.grading.authoring.own_tests import grade_own_tests  # Only this option needs the fuzzer.
+
+    with ProgressLine() as progress:
+        return grade_own_tests(workbook.lesson, tests, follow=progress.show, **limits)
 
 
 def grade_units(assignment: Assignment, work: str, options: dict[str, Any]) -> ExitCode:

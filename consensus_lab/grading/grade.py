@@ -71,6 +71,10 @@ class Credit:
     closed: tuple[Path, ...] = ()  # further files that the submission must not open
 
 
+Follower = Callable[[str, int, int], None]
+"""Takes the name of what is being tested, how many pieces of the work are done, and how many there are."""
+
+
 class Listener(Protocol):
     """Follows the grading of a project, to show each verdict at once."""
 
@@ -89,6 +93,7 @@ def grade(
     strict: bool = False,
     tests: Path | None = None,
     own: bool = False,
+    follow: Follower | None = None,
     **order_fields: Any,
 ) -> Report:
     """Run the lesson's tests on a student's file, and return the report.
@@ -97,6 +102,7 @@ def grade(
     - `tests` is an additional file of tests, which are hidden. With `own`, only that file runs, and it is not hidden.
     - With `strict`, `credit` or hidden tests, the submission may not read solutions, change the grader or start
       programs.
+    - `follow` is told which exercise is being tested, at most once a second.
     - `order_fields` are further settings for the child process, such as `only` and `briefly`: see `Orders`.
 
     Raises GraderFailed if the tests could not be run at all, and BadInput for a mistake in the file `tests`.
@@ -109,7 +115,7 @@ def grade(
     grading = Grading(book, typed="" if own or credit else book.typed, tests=tests, is_copy=credit is not None)
     orders = _with_precautions(plain_orders, book, hidden_files, credit, strict)
     credit = credit or Credit()
-    on_progress = partial(grading.tell, credit.tell) if credit.tell else None
+    on_progress = partial(grading.tell, credit.tell, follow) if credit.tell or follow else None
 
     test_files = _read_test_files(book.lesson, tests, own)
     for name, text in test_files.items():
@@ -289,9 +295,16 @@ class Grading:
                 return children
             self._suspicious += events.suspicious  # The statement may have failed because the guard has stopped it.
 
-    def tell(self, listener: Callable[[Report], None], so_far: Events) -> None:
-        """Give the listener an interim report. `so_far` has the events of the file of tests that is still running."""
-        listener(self.report([*self.runs, so_far]))
+    def tell(self, listener: Callable[[Report], None] | None, follow: Follower | None, so_far: Events) -> None:
+        """Give the listener an interim report, and the follower the test that is running.
+
+        `so_far` has the events of the file of tests that is still running.
+        """
+        if listener is not None:
+            listener(self.report([*self.runs, so_far]))
+        for done, test in enumerate(so_far.collected):
+            if follow is not None and test["id"] == so_far.interrupted:
+                follow(test["exercise"], done, len(so_far.collected))
 
     def report(self, runs: list[Events]) -> Report:
         """Make the report from these logs. What the hidden tests found is kept apart from what the student is shown."""

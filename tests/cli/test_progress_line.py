@@ -4,6 +4,7 @@ import io
 import sys
 import threading
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,10 @@ from click import unstyle
 
 from consensus_lab.cli import main, progress_line
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.runner.child_process import ChildProcesses
+from consensus_lab.grading.runner.events import Events
+from consensus_lab.grading.workbook import start
 
 ERASE_LINE, HIDE_CURSOR, SHOW_CURSOR = "\x1b[2K", "\x1b[?25l", "\x1b[?25h"
 
@@ -118,6 +123,32 @@ def test_a_search_says_what_it_is_doing(
     with pytest.raises(SystemExit, match=r"[01]"):
         main(line.split())
     assert text in unstyle(screen.getvalue())
+
+
+def test_grade_shows_the_exercise_that_is_being_tested(attach: Callable[[], Screen], tmp_path, monkeypatch):
+    """No test really runs, because the first news of a process comes only after a second."""
+    book = start(find_lesson("ping"), tmp_path / "00_ping")
+    screen = attach()
+
+    def run(children: ChildProcesses) -> Events:
+        events = run_really(replace(children, orders=replace(children.orders, collects_only=True), tell=None))
+        children.tell(replace(events, interrupted=events.collected[2]["id"]))
+        children.events = events
+        return events
+
+    run_really = ChildProcesses.run
+    monkeypatch.setattr(ChildProcesses, "run", run)
+    with pytest.raises(SystemExit):
+        main(["grade", str(book.exercise)])
+    assert "2/9 WaitingCaller" in unstyle(screen.getvalue())
+
+
+def test_grade_shows_a_lesson_of_an_assignment_even_if_it_is_missing(attach: Callable[[], Screen], tmp_path):
+    book = start(find_lesson("ping"), tmp_path / "00_ping")
+    screen = attach()
+    with pytest.raises(SystemExit, match="1"):
+        main(["grade", str(book.exercise.parent), "--unit", "tree"])
+    assert "07_znodes" in unstyle(screen.getvalue())
 
 
 def test_a_bar_can_do_without_an_estimate_of_the_time(attach: Callable[[], Screen]):

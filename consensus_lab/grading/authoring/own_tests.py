@@ -15,7 +15,7 @@ from typing import Any
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.authoring.wrong_answers import WrongAnswer, equivalent, in_rounds, wrong_answers
 from consensus_lab.grading.exercise_text import parse
-from consensus_lab.grading.grade import grade_text
+from consensus_lab.grading.grade import Follower, grade_text
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.language.bad_input import BadInput
@@ -25,7 +25,9 @@ from consensus_lab.scenarios.user_files import read_text
 NOT_REFUTED = "your tests pass with this wrong answer"
 
 
-def grade_own_tests(lesson: Lesson, tests: Path, *, only: str = "", **limits: Any) -> Report:
+def grade_own_tests(
+    lesson: Lesson, tests: Path, *, only: str = "", follow: Follower | None = None, **limits: Any
+) -> Report:
     """Return a report with one result for each wrong answer to the exercises that the student has tested.
 
     The `limits` are passed on to `grade`. Raises BadInput if the file tests no exercise, and GraderFailed if the tests
@@ -46,7 +48,11 @@ def grade_own_tests(lesson: Lesson, tests: Path, *, only: str = "", **limits: An
     answers = _answers_to_refute(lesson, exercises)
     # Each round is one file to grade, with at most one wrong answer to each exercise.
     rounds = in_rounds(answer for answer in answers if answer.exercise not in wrong_tests)
-    round_reports = [grade_text(lesson, with_answers(lesson, round_answers), **options) for round_answers in rounds]
+    round_reports: list[Report] = []
+    for round_answers in rounds:
+        if follow is not None:
+            follow(tests.name, len(round_reports), len(rounds))
+        round_reports.append(grade_text(lesson, with_answers(lesson, round_answers), **options))
 
     results = []
     for exercise in exercises:
