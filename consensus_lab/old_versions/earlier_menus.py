@@ -23,6 +23,14 @@ def losses(model: BoardModel) -> Menu:
     return menus.menu_of_losses(model.world, [offer for _, offer in offers])
 
 
+def losses_on_the_diagram(model: BoardModel) -> Menu:
+    """The menu of `x` in 0.11.0, while the sequence diagram is in sight."""
+    # The board opens sooner without the diagram's modules.
+    from consensus_lab.old_versions.earlier_diagram import StillWithOlderMessages
+
+    return menus.losses(model, StillWithOlderMessages.like(model.diagram.still).in_flight(model.at))
+
+
 def _losses_of_arrived(model: BoardModel, before: World) -> list[tuple[Envelope, Offer]]:
     """The messages that were in flight one round ago and are no more, each with the offer to go back and lose it."""
     still_in_flight = {envelope.serial for envelope in model.world.network.flight}

@@ -23,6 +23,7 @@ class Keys(NamedTuple):
     """The ways in which the keys of a release differ from today's, which has none of them."""
 
     forget_story: bool = False  # the picker alone continues a branch
+    count_older_arrows: bool = False  # `x` sorts by the arrows of a diagram that drew more messages in flight
     ignore_arrows: bool = False  # `x` lists what is in flight, whatever the picture shows
     cut_between_clients: bool = False  # the menu of links also has those between two clients
     lack_variants: Collection[tuple[str, str]] = ()  # those that came later, each with its protocol
@@ -34,6 +35,7 @@ def keys_of(release: str) -> Keys:
     number = release_number(release)
     return Keys(
         forget_story=number < (0, 12),
+        count_older_arrows=number < (0, 12),
         ignore_arrows=number < (0, 11),
         cut_between_clients=number < (0, 9),
         lack_variants=[("three-phase-commit", "variant=quorum")] if number < (0, 6) else (),

@@ -159,3 +159,12 @@ def test_the_sites_simulator_forgets_the_story_on_request():
         return steps
 
     assert steps_after_a_harmless_pause(forgets_story=True) != steps_after_a_harmless_pause(forgets_story=False)
+
+
+@pytest.mark.parametrize(
+    ("release", "second"), [("0.11.0", "p1 → coordinator Yes"), (__version__, "p2 → coordinator No")]
+)
+def test_x_keeps_its_digits_on_the_diagram_which_once_drew_older_messages(release, second):
+    model = board(written(release, "story three-phase-commit/never-asked", "5 | l x 2 end"), 5)
+    model.shows_diagram = True
+    assert what_if.MENUS["losses"](model).entries[1].text.startswith(second)

@@ -125,7 +125,11 @@ def requests(model: BoardModel) -> Menu:
 
 
 def losses(model: BoardModel) -> Menu:
-    return earlier_menus.losses(model) if model.keys.ignore_arrows else menus.losses(model)
+    if model.keys.ignore_arrows:
+        return earlier_menus.losses(model)
+    if model.keys.count_older_arrows and model.shows_diagram:
+        return earlier_menus.losses_on_the_diagram(model)
+    return menus.losses(model)
 
 
 def what_if(model: BoardModel) -> Menu:
