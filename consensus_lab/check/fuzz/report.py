@@ -253,13 +253,11 @@ def investigate(
         found_by=f"fuzz seed {failure.seed}",
         failed=result.failed,
     )
-    original_length = len(failure.trail)
-    enabled_faults = failure.profile.kinds
     return Finding(
         seed=failure.seed,
-        faults=enabled_faults,
+        faults=failure.profile.kinds,
         claim=result.claim,
-        original=original_length,
+        original=len(failure.trail),
         story=story,
         heading=result.heading,
         stall=result.stall,
