@@ -205,15 +205,15 @@ class Deck:
         if following is None:
             return
         cursor = len(self.steps)
-        for part in following.parts_of(steps):
-            end = cursor + len(part.steps)
-            if part.fold is not None:
-                self.folds[cursor] = part.fold
+        for passage in following.passages_of(steps):
+            end = cursor + len(passage.steps)
+            if passage.fold is not None:
+                self.folds[cursor] = passage.fold
                 self.folds[end] = Fold(detail=AS_A_BRANCH)  # unless another of the story's rounds follows
                 self._whole_rounds.add(cursor)
-            if part.is_repeated:
+            if passage.is_repeated:
                 self._repeated.update(range(cursor, end))
-            self._following[end] = part.then
+            self._following[end] = passage.then
             cursor = end
 
     def stretches(self) -> Iterator[Stretch]:

@@ -98,8 +98,8 @@ class StoryNarration(NamedTuple):
             return None
         fork = len(steps) if self.own_steps_from is None else self.own_steps_from
         following = Following.at_fork(self.stretches(), start, steps[:fork])
-        for part in following.parts_of(steps[fork:]):
-            following = part.then
+        for passage in following.passages_of(steps[fork:]):
+            following = passage.then
         return following
 
     def detail_at(self, cursor: int) -> str:
