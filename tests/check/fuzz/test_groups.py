@@ -70,10 +70,13 @@ def test_the_same_servers_stall_if_they_are_taken_for_one_cluster():
 def test_an_aimed_fault_or_a_script_cuts_only_links_within_a_group(kind):
     bank = cast().claiming()
     trail = []
-    played(bank, Schedule("", "", (Mix((kind,)),), seconds=(0.5,), steps=600), 1, trail)
+    for seed in (1, 2):  # An aimed fault strikes by chance, and so not in every run.
+        played(bank, Schedule("", "", (Mix((kind,)),), seconds=(0.5,), steps=600), seed, trail)
     cuts = [pick.choice for pick in trail if isinstance(pick.choice, Cut)]
     assert cuts or kind == "blackout"
-    assert all(bank.group_of(cut.sender) == bank.group_of(cut.to) for cut in cuts)
+    # A script may also keep the clients' requests from a server.
+    between_servers = [cut for cut in cuts if cut.sender not in bank.clients]
+    assert all(bank.group_of(cut.sender) == bank.group_of(cut.to) for cut in between_servers)
 
 
 def test_a_report_shows_one_running_server_of_each_group():

@@ -101,7 +101,8 @@ def test_the_default_check_of_every_figure_has_a_result_within_a_count_of_states
     assert "budget" not in found.headline
     assert "could not fail" not in found.headline
     assert not found.headline.startswith("not judged"), found.details
-    assert found.states < 2 * SURE_STATES
+    # A search looks at its limits between batches of states. In `zab/storm`, one batch adds more than SURE_STATES.
+    assert found.states < 3 * SURE_STATES
 
 
 def test_a_story_whose_bug_needs_many_timeouts_gets_them_and_no_other_story_does() -> None:
