@@ -16,7 +16,7 @@ from functools import cache, partial
 from typing import NamedTuple
 
 from consensus_lab.board import scenes
-from consensus_lab.board.branch_rounds import LONGEST, BranchRound, is_fault
+from consensus_lab.board.branch_rounds import LONGEST, BranchRound
 from consensus_lab.board.changes import (
     rows_with_saved_boxes,
     with_changes,
@@ -25,7 +25,7 @@ from consensus_lab.board.changes import (
 )
 from consensus_lab.board.focus import Occasion, focused
 from consensus_lab.board.focus.reactions import thought_of_decision, with_reaction
-from consensus_lab.board.following import Following, StoryStep, Stretch
+from consensus_lab.board.following import Following, StoryStep, Stretch, remark_on_repeated, remark_on_replaced
 from consensus_lab.board.groups import with_events_in_groups
 from consensus_lab.board.next_timer import next_timer
 from consensus_lab.board.rounds import LATE, Sorter
@@ -76,7 +76,6 @@ from consensus_lab.sim import (
     World,
     WorldStep,
 )
-from consensus_lab.sim.faults import Heal, HealAll, Recover, Resume
 from consensus_lab.sim.machine import Armed
 from consensus_lab.sim.moves import Recorded, Skipped, StartHeartbeats
 from consensus_lab.sim.pickers import Seeded
@@ -780,7 +779,9 @@ class Deck:
         if not round_.on_branch and not is_end_of_story:
             return ""
         idle_steps = self._steps_of(round_) if round_.opener == "idle" else []
-        is_over = not world.cast.heartbeats and self.picker.pick(world) is None and not self._story_goes_on(at)
+        following = self._following.get(self.cursor_of(at))
+        story_has_more = self._story_goes_on(at) or bool(following and following.next_request)
+        is_over = not world.cast.heartbeats and self.picker.pick(world) is None and not story_has_more
         return joined(why_stuck(world, idle_steps, is_over=is_over))
 
     def _board(self, at: int) -> Board:
@@ -830,25 +831,22 @@ class Deck:
             words = idle_caption(before, self._steps_of(round_))
         else:
             words = caption(self.told(at), self.steps, before, after, self._style.wording, self._style.says)
-        # The viewer must not take what the story does for a consequence of their own fault.
-        remark = self._remark_on_repeated_fault(at)
+        remark = self._remark_on_faults(at)
         if remark:
             return Caption(joined([words.sentence, remark]), joined([words.headline, remark]))
         if self._submits_request_of_story(at):
             return words._replace(sentence=joined([words.sentence, tr("This request is part of the story.")]))
         return words
 
-    def _remark_on_repeated_fault(self, at: int) -> str:
-        repeated = [number for number in self.rounds[at].numbers if number in self._repeated]
-        steps = [(self._recorded_world(number), self.steps[number]) for number in repeated]
-        faults = [step.choice for before, step in steps if is_fault(before, step.choice)]
-        if not faults:
-            return ""
-        if all(isinstance(fault, Recover | Resume | Heal | HealAll) for fault in faults):
-            return tr("This repair is part of the story.")
-        if all(isinstance(fault, Drop) for fault in faults):
-            return tr("This loss is part of the story.")
-        return tr("This fault is part of the story.")
+    def _remark_on_faults(self, at: int) -> str:
+        """The viewer must not take a fault of the story, or its absence, for a consequence of their own fault."""
+        round_ = self.rounds[at]
+        repeated = [number for number in round_.numbers if number in self._repeated]
+        remark = remark_on_repeated([(self._recorded_world(number), self.steps[number]) for number in repeated])
+        following = self._following.get(self.cursor_of(at - 1))
+        if remark or following is None or round_.opener == "fault":
+            return remark
+        return remark_on_replaced(following)
 
     def _submits_request_of_story(self, at: int) -> bool:
         """Whether a round on a branch has a request that the viewer has not made."""

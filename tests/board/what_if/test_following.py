@@ -10,7 +10,7 @@ from consensus_lab.kernel import Links
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.sim import Deliver, Pause, Resume
+from consensus_lab.sim import Deliver, Pause, Resume, Submit
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.site.browser.live_story import LiveStory
 from consensus_lab.tui.board import menus
@@ -177,6 +177,19 @@ def test_a_later_request_waits_for_the_messages_in_flight():
     assert {str(decision.value) for decision in model.world.decisions} == {"red"}
 
 
+@pytest.mark.parametrize(("at", "faults"), [(7, ["crash n2", "recover n2"]), (5, ["recover n3"])])
+def test_the_storys_last_write_still_comes_after_a_fault_that_matters(at, faults):
+    """Its cast does not prepare that write. The class would think that the fault had cost it."""
+    model = branch("zab/new-leader", at, *faults, rounds=24)
+    story = model.deck_of(model.session.branches[0])
+    assert requests_in(model.deck) == requests_in(story)
+    assert model.world.decisions[-1].value.body == story.world(story.last).decisions[-1].value.body
+
+
+def requests_in(deck):
+    return [step.choice for step in deck.steps if isinstance(step.choice, Submit)]
+
+
 # -- what the viewer is told -------------------------------------------------------------------------------------------
 
 
@@ -204,9 +217,11 @@ def test_every_repeated_fault_loss_or_repair_says_so(name):
     assert with_faults == [at for at in rounds if "is part of the story" in deck.headline(at).replace("request is", "")]
 
 
-def test_a_fault_that_lasts_takes_the_place_of_the_storys():
+def test_a_fault_that_lasts_takes_the_place_of_the_storys_and_says_so_once():
     model = branch("paxos/value-adopted", 4, "crash a3", rounds=10)
     assert model.world.machines["p1"].up
+    remark = "While your fault lasts, the story's next event is left out: p1 crashes."
+    assert [at for at in range(model.deck.last + 1) if remark in model.deck.headline(at)] == [6]
 
 
 def test_no_timer_is_predicted_while_the_story_chooses_the_steps():

@@ -46,4 +46,5 @@ def test_a_participant_that_cannot_ask_is_blocked_only_if_the_decision_will_not_
 
 
 def test_one_retry_is_not_told_as_many():
-    assert "c2 sends Request again" in said(branch("multi-paxos/lease", 2, "crash s1", "recover s1", rounds=16))
+    deck = branch("multi-paxos/lease", 2, "crash s1", "recover s1", rounds=16, follows_story=False)
+    assert "c2 sends Request again" in said(deck)
