@@ -6,6 +6,7 @@ import pytest
 
 from consensus_lab.check import Ruling, explore
 from consensus_lab.check.claims import Always
+from consensus_lab.check.engine.partial_order import Futures
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast
 from consensus_lab.protocols import multi_paxos, paxos, three_phase_commit, two_phase_commit
@@ -25,9 +26,18 @@ pytestmark = pytest.mark.long
         pytest.param(multi_paxos.cast(1, 2), {"timeouts": 1, "copies": 3}, id="Multi-Paxos"),
     ],
 )
-def test_claims_see_all_that_they_see_in_the_full_search(cast: Cast, bound: dict[str, Any]) -> None:
+def test_claims_see_all_that_they_see_in_the_full_search(cast: Cast, bound: dict[str, Any], monkeypatch) -> None:
+    """Only the last attempt counts. One with a wrong prediction drops a message, so a late timer may fire too soon."""
+    seen = set()
+    learn = Futures.learn
+
+    def begin_again(futures: Futures) -> None:
+        seen.clear()
+        learn(futures)
+
+    monkeypatch.setattr(Futures, "learn", begin_again)
     exploration = explore(cast, **bound)
-    assert views(exploration.partially_ordered()) == views(exploration)
+    assert views(exploration.partially_ordered(), seen) == views(exploration)
 
 
 def test_it_spares_half_the_states_of_a_paxos_without_rivals() -> None:

@@ -145,9 +145,10 @@ def fine(view: View) -> str | None:
     return "a node has lost its fields" if not all(vars(process) for process in view.processes.values()) else None
 
 
-def views(exploration: Exploration) -> set[Hashable]:
-    """Everything that a claim is ever shown, until nothing is left or a limit is met."""
-    seen: set[Hashable] = set()
+def views(exploration: Exploration, seen: set[Hashable] | None = None) -> set[Hashable]:
+    """Everything that a claim is ever shown, until nothing is left or a limit is met. It is collected in `seen`."""
+    if seen is None:
+        seen = set()
 
     def note(view: View) -> bool:
         up = frozenset((address, freeze_process(process)) for address, process in view.processes.items())
