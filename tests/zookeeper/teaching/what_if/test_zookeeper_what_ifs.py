@@ -82,7 +82,7 @@ def test_zab_explains_a_star_without_a_quorum_and_a_zxid_without_a_write():
     deck = branch("zab/trunc", 1000, rounds=3)
     inject(deck, "partition n2 | n1 n3")
     assert "n2 cannot reach a quorum" in notes(deck)
-    deck = branch("zab/forwarded-from-newleader-on", 0, "crash n2", rounds=12)
+    deck = branch("zab/forwarded-from-newleader-on", 0, "crash n2", rounds=12, follows_story=False)
     inject(deck, "recover n2")
     inject(gone_on(deck, 10), "crash n3")
     assert "n2's vote has zxid 1.0: the start of epoch 1" in notes(gone_on(deck, 3))
@@ -100,7 +100,7 @@ def test_an_event_on_an_old_connection_wakes_nobody():
 
 
 def test_a_watch_that_ends_with_its_session_does_not_fire():
-    deck = branch("zookeeper/one-node-as-a-lock", 3, "partition c3 | c1 c2 zk", rounds=1)
+    deck = branch("zookeeper/one-node-as-a-lock", 3, "partition c3 | c1 c2 zk", rounds=1, follows_story=False)
     inject(deck, "heal all")
     inject(gone_on(deck, 10), "partition zk | c1 c2 c3")
     assert "an ephemeral node is deleted" in all_said(gone_on(deck, 3))
