@@ -98,11 +98,15 @@ sweep_options = together(
     click.option("--csv", type=OutputFile(), metavar="FILE", help="Write the report as CSV to this file."),
 )
 """The options of every sweep: where to run it, and where to write the report."""
+states_option = click.option(
+    "--states", type=POSITIVE, default=200_000, help="Maximum number of states per search (default: 200,000)."
+)
+seconds_option = click.option(
+    "--seconds", type=SECONDS, default=60, help="Time limit per search, in seconds (default: 60)."
+)
 limit_options = together(
-    click.option(
-        "--states", type=POSITIVE, default=200_000, help="Maximum number of states per search (default: 200,000)."
-    ),
-    click.option("--seconds", type=SECONDS, default=60, help="Time limit per search, in seconds (default: 60)."),
+    states_option,
+    seconds_option,
     click.option(
         "--memory",
         type=Finite("megabytes"),
