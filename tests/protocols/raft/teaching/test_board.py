@@ -408,7 +408,7 @@ def test_a_follower_that_only_stores_entries_is_not_said_to_commit_them():
 
 @pytest.mark.parametrize(("room", "shown"), [(18, [1, 2]), (26, [0, 1, 2])])
 def test_timers_never_push_an_entry_out_of_a_short_log(room, shown):
-    deck = branch("raft/normal", 6, "crash s1", rounds=10)
+    deck = branch("raft/normal", 6, "crash s1", rounds=10, follows_story=False)
     frame = Frame((deck.scene(12), deck.scene(15)))
     keys = [(LOG, 1), (LOG, 2), (LOG, 3), TIMER]
     assert [window.indexes for window in windows_of(frame, keys, [8] * 4, room)] == [shown, shown]
