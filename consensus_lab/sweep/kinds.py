@@ -268,8 +268,12 @@ def kill_mutant(common: Row, name: str) -> Tally:
     mutant = next(variant for variant in bank(common["protocol"]) if variant.name == name)
     make_cast = partial(protocol(common["protocol"]).cast, **mutant.cast)
     wrong_cast = make_cast(**{mutant.role: mutant.kind})  # the nodes, with the wrong class (`kind`) in its role
+    caveat = ""
     if common["search"]:
-        is_refuted = _search(wrong_cast, common, _budget_of_search(common)).ruling is Ruling.FALSIFIED
+        ruling = _search(wrong_cast, common, _budget_of_search(common)).ruling
+        is_refuted = ruling is Ruling.FALSIFIED
+        if ruling is Ruling.UNDECIDED:
+            caveat = " (the search stopped at a limit)"
     else:
         # The script proves nothing unless the correct protocol passes it. If that fails, this call raises.
         script(make_cast(), mutant.script)
@@ -282,7 +286,7 @@ def kill_mutant(common: Row, name: str) -> Tally:
 
     if is_refuted:
         return Tally(counters=Counter(killed=1))
-    return Tally(counters=Counter(survived=1), failures=[{"item": name, "what": f"survived: {mutant.wrong}"}])
+    return Tally(counters=Counter(survived=1), failures=[{"item": name, "what": f"survived: {mutant.wrong}{caveat}"}])
 
 
 # -- students' submissions ---------------------------------------------------------------------------------------------

@@ -121,6 +121,14 @@ def test_a_wrong_answer_that_the_bound_does_not_show_survives() -> None:
     work = Work("mutants", {"protocol": "two-phase-commit", "search": True} | bound)
     (failure,) = Sweep(work, Serial()).run(["ForgetsTheLock"]).tally.failures
     assert failure["what"].startswith("survived: ")
+    assert "limit" not in failure["what"]
+
+
+def test_a_survivor_of_an_unfinished_search_is_marked() -> None:
+    bound = {"crashes": 0, "losses": 0, "states": 5, "seconds": 60}
+    work = Work("mutants", {"protocol": "two-phase-commit", "search": True} | bound)
+    (failure,) = Sweep(work, Serial()).run(["ForgetsTheLock"]).tally.failures
+    assert failure["what"].endswith("(the search stopped at a limit)")
 
 
 def test_an_error_in_one_item_does_not_stop_the_others() -> None:
