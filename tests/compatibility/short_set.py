@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import tempfile
 from pathlib import Path
 
 REPO = Path(__file__).resolve().parents[2]
@@ -23,7 +24,10 @@ def run_tests(python: str, surroundings: dict[str, str], *tests: str) -> None:
     """Run tests with another interpreter or in other surroundings. Raises AssertionError with its report."""
     command = [python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", *tests]
     variables = surroundings_with(surroundings)
-    done = subprocess.run(command, cwd=REPO, env=variables, capture_output=True, text=True, check=False)
+    # At its end, pytest removes old folders from the shared temporary one. That fails if another does so at once.
+    with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+        command.append(f"--basetemp={folder}")
+        done = subprocess.run(command, cwd=REPO, env=variables, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout[-10_000:] + done.stderr[-2_000:]
 
 
