@@ -25,9 +25,10 @@ STORIES_IN_CI = [
     "paxos/value-adopted",
     "three-phase-commit/backup-crashes",
     "election/leader-lost",
-    "raft/membership-fix",
+    "election/vote-of-an-earlier-round",
     "zab/commit-survives",
     "zab/commits-in-the-queue",
+    "zab/acknowledged-anew",
     "raft/stale-leader",
     "zookeeper/barrier",
     "zookeeper/fencing",
@@ -82,10 +83,11 @@ def test_a_fault_that_touches_nothing_keeps_the_outcome_and_the_rounds_of_the_st
         model.take(Pause(node))
         model.take(Resume(node))
         own_steps = model.deck.steps[-2:]
+        last_own_round = model.deck.last
         for _ in range(story.last - at):
             model.forward()
         has_same_steps = effects(model.deck.steps) == effects([*story.steps, *own_steps])
-        if not has_same_steps or model.deck.last != story.last + 2:
+        if not has_same_steps or model.deck.last - last_own_round != story.last - at:
             different.append((at, node))
     assert different == PAUSED_NEXT_BY_THE_STORY.get(name, [])
 
@@ -107,28 +109,24 @@ def deliveries(deck, at):
     return [step for step in steps if isinstance(step.choice, Deliver)]
 
 
-def rest_of_round(story, at, branch_world, lost):
+def rest_of_round(story, at, branch):
     """The round's other deliveries whose messages are still in flight, at nodes that the loss does not concern."""
+    branch_world, lost = branch.world(branch.last), branch.steps[-1].choice
+    earlier_steps = [story.steps[number] for round_ in story.rounds[:at] for number in round_.numbers]
+    taken = effects(branch.steps) - effects(earlier_steps)  # those that were needed to send the lost message
     concerned = {lost.sender, lost.to} if branch_world.network.links is Links.FIFO else {lost.to}
     in_flight = Counter((sent.sender, sent.to, repr(sent.message)) for sent in branch_world.network.flight)
     rest = []
     for step in deliveries(story, at):
         key = (step.choice.sender, step.choice.to, repr(step.choice.message))
-        if in_flight[key] and step.choice.to not in concerned:
+        if effects([step]) <= taken:
+            taken -= effects([step])
+        elif in_flight[key] and step.choice.to not in concerned:
             in_flight[key] -= 1
             rest.append(step)
         else:
             concerned.add(step.choice.to)  # what it does later may depend on this message
     return rest
-
-
-FOLDS_WITH_TIMEOUTS = {
-    "paxos/storm": {13},
-    "multi-paxos/storm": {9},
-    "election/groups": {5},
-    "raft/membership-fix": {9},
-}
-"""By story, the folded rounds in which a timer fires among the messages. The loss may change whether it does."""
 
 
 @some_stories_in_ci
@@ -146,7 +144,7 @@ def test_after_a_loss_the_rest_of_that_round_is_as_it_was_seen(name):
             model.back_to_the_story()
             model.show(at)
             choose(model, offer)
-            rest = rest_of_round(story, at, model.world, lost=model.deck.steps[-1].choice)
+            rest = rest_of_round(story, at, model.deck)
             first = len(model.deck.steps)
             # The loss opens a fold, whose parts then take a round each.
             rounds = len(story.rounds[at].numbers) if story.rounds[at].sentence else 1
@@ -155,7 +153,7 @@ def test_after_a_loss_the_rest_of_that_round_is_as_it_was_seen(name):
                     model.forward()
             if effects(rest) - effects(model.deck.steps[first:]):
                 different.add(at)
-    assert different == FOLDS_WITH_TIMEOUTS.get(name, set())
+    assert not different
 
 
 def test_a_lost_prepare_does_not_undo_the_promise_of_another_acceptor():
@@ -239,6 +237,14 @@ def test_a_fold_opens_if_the_fault_matters_in_it():
     """The story says: "c1 deletes /barrier, and ZooKeeper wakes c2"."""
     model = branch("zookeeper/barrier", 1, "pause c2", rounds=3)
     assert not any(round_.sentence for round_ in model.deck.rounds[2:])
+
+
+def test_the_heartbeats_begin_a_round_of_their_own_after_the_hidden_steps_of_a_fold():
+    model = branch("zab/proposal-discarded", 4, "pause n1")
+    for _ in range(4):
+        last = model.deck.last
+        model.forward()
+        assert model.deck.last == last + 1
 
 
 def test_the_heartbeats_begin_when_the_story_no_longer_fits():
