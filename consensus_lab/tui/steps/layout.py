@@ -8,6 +8,7 @@ from typing import NamedTuple
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.board.terminal.canvas import length_of
+from consensus_lab.board.terminal.repeats import stuck_below_narration
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.tui.board.sheet import GAP, MARGIN, Sheet
 from consensus_lab.tui.steps.prose import paragraph
@@ -31,15 +32,19 @@ def heading(title: str, status: str, width: int, tone: str = "ink") -> Sheet:
     return Sheet().flow([(Span(title, tone, bold=True), None), (Span(status, "grey"), None)], width, gap)
 
 
-def words_of(slide: Slide, width: int) -> Sheet:
-    """What has happened in a round, and its narration."""
+def words_of(slide: Slide, width: int, *, is_story: bool = False) -> Sheet:
+    """What has happened in a round, its narration, and why the run is stuck.
+
+    The narration of a step's story says by itself who is blocked. That of a learner's move or rule may not.
+    """
+    stuck = stuck_below_narration(slide) if is_story else slide.scene.stuck
     words = Sheet().say(slide.sentence, width, bold=True)
-    return words.add(paragraph(slide.narration, width)).say(slide.scene.stuck, width, "amber")
+    return words.add(paragraph(slide.narration, width)).say(stuck, width, "amber")
 
 
-def most_rows(slides: Sequence[Slide], width: int) -> int:
+def most_rows(slides: Sequence[Slide], width: int, *, is_story: bool = False) -> int:
     """The rows to keep for the words of a run, so that its picture does not jump from round to round."""
-    return max(len(words_of(slide, width).lines) for slide in slides)
+    return max(len(words_of(slide, width, is_story=is_story).lines) for slide in slides)
 
 
 def _within_bounds(rows: int) -> int:

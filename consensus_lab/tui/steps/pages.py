@@ -156,7 +156,7 @@ def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) 
         about = page.slide.scene.variant
     head = step_heading(walk, width).add(heading(about, count, width, "amber"))
     words = _words(walk, page, width)
-    usual_rows = most_rows([each.slide for each in walk.pages], width)
+    usual_rows = most_rows([each.slide for each in walk.pages], width, is_story=walk.part is Part.STORY)
     words = words.to(max(len(words.lines), usual_rows))
     polls = [each.slide.question for each in walk.pages if each.slide.question]
     question_rows = max((len(choices_sheet(poll.question, poll.answers, width).lines) for poll in polls), default=0)
@@ -167,7 +167,7 @@ def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) 
 
 def _words(walk: Walk, page: Page, width: int) -> Sheet:
     if page.words == "round":
-        return words_of(page.slide, width)
+        return words_of(page.slide, width, is_story=walk.part is Part.STORY)
     if walk.part is Part.MOVE:
         return verdict_sheet(walk.current.turn.outcome(walk.move), width)
     if page.words == "conclusion":

@@ -22,9 +22,10 @@ from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.steps import PREFIX
 from consensus_lab.tui.steps.entries import path_map
 from consensus_lab.tui.steps.pages import step_page
-from consensus_lab.tui.steps.panels import Handout
+from consensus_lab.tui.steps.panels import Handout, Projector
 from consensus_lab.tui.steps.progress import Place, Progress, learners_units
 from consensus_lab.tui.steps.prose import prose
+from consensus_lab.tui.steps.replayer import Film
 from consensus_lab.tui.steps.walk import Part, Walk
 from tests.sentences.untranslated import english_phrases
 from tests.shipped_lessons import copy_lesson
@@ -104,6 +105,20 @@ def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, unit: U
                     assert letters(text) in letters(shown), (step.name, shown)
                 if language == "zh" and (walk.page or walk.part is Part.TURN):  # The other pages may show code.
                     assert not english_phrases(shown), step.name
+
+
+def test_a_story_that_ends_blocked_says_so_once():
+    walk = walk_at("blocking")
+    pages = [step_page(walk, 80, 24).plain() for _ in every_page(walk) if walk.part is Part.STORY]
+    (last_round,) = (page for page in pages if "Both keep asking, and nobody answers." in page)
+    assert "Blocked:" not in last_round
+
+
+def test_the_board_beside_the_editor_says_who_is_blocked():
+    """The learner's own run has no narration that would explain it."""
+    walk = walk_at("blocking")
+    projector = Projector("", Film((walk.current.story[-1],)))
+    assert "Blocked: p1 and p2 wait" in projector.sheet(80, 24, progress=1).plain()
 
 
 def test_the_rule_and_the_verdicts_stay_covered_until_the_turn_is_answered_or_skipped():
