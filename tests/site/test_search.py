@@ -91,6 +91,10 @@ RUNNING_A_SERVER = {
     "en": ("how do I run the ZooKeeper node", "run zookeeper", "how to start zookeeper", "start the server"),
     "zh": ("启动 ZooKeeper", "运行 ZooKeeper", "怎么启动 ZooKeeper 节点"),
 }
+RUNNING_AN_ENSEMBLE = {
+    "en": ("how do I start a ZooKeeper cluster", "run an ensemble", "start a cluster"),
+    "zh": ("怎么启动 ZooKeeper 集群", "运行集群", "启动集群"),
+}
 MANUAL_BY_COMMAND = {
     "make serve": "install",
     "make lab": "install",
@@ -196,6 +200,7 @@ def manual_of_each_command_in_the_readme() -> dict[str, str]:
 @pytest.mark.parametrize(("language", "folder"), [("en", ""), ("zh", "zh/")])
 def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(browser, address, language, folder):
     wanted = dict.fromkeys(RUNNING_A_SERVER[language], "zookeeper")
+    wanted |= dict.fromkeys(RUNNING_AN_ENSEMBLE[language], "ensemble")
     wanted |= MANUAL_BY_COMMAND | manual_of_each_command_in_the_readme()
     wanted |= {"check": "checking", "zk show": "ensemble"}  # without the name of the program
     open_search(browser, f"{address}{folder}reading.html")
