@@ -201,7 +201,10 @@ def _known_mistakes(protocol_name: str, variant: Words) -> list[_KnownMistake]:
         # Skip a search whose claim is of one of these three kinds. An `ExhaustiveTrial` can only check invariants, and
         # goals in quiescent states, where no node can take another step.
         if search and not (search.at_rest or search.reaches or search.eventually):
-            cast = cast_with({**mutant.cast, **search.cast})
+            # A search may choose another variant of the rules, but an edit is only tried in the figure's own.
+            rule_parameters = descriptor(protocol_name).rules
+            parameters = {word: value for word, value in search.cast.items() if word not in rule_parameters}
+            cast = cast_with({**mutant.cast, **parameters})
             if isinstance(search.invariant, Invariant):
                 cast = cast.claiming(search.invariant)
             bound = {**search.bound, "states": 5_000}

@@ -21,6 +21,7 @@ EACH_KIND_OF_SEARCH = [
     "two-phase-commit-ForgetsTheLock",
     "two-phase-commit-AbortsAndTellsNobody",
     "three-phase-commit-CommitsAfterOneRound",
+    "three-phase-commit-AsksForVotesAgain",
     "paxos-PromiseOnlyOnce",
     "multi-paxos-LeadsOnAfterACrash",
     "election-AnswersEveryone",

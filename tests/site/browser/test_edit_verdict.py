@@ -176,6 +176,14 @@ def test_each_variant_of_raft_has_trials_and_none_of_them_proves(story):
     assert not any(getattr(trial, "proves", False) for trial in trials)
 
 
+def test_an_edit_of_three_phase_commit_without_a_backup_is_never_tried_with_one():
+    figure = as_written("three-phase-commit/commits")[0].scenario
+    assert "variant" not in figure.cast.parameters
+    trials = {trial.name: trial for trial in plans.trials_for(figure, {"proceed"})}
+    assert "search AsksForVotesAgain" in trials  # Its own search has a backup.
+    assert not [name for name, trial in trials.items() if "variant" in trial.cast.parameters]
+
+
 @pytest.mark.soak_only(ci_runs="test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted")
 def test_an_edit_that_multiplies_messages_is_refuted_before_they_fill_the_memory(monkeypatch):
     advance = Run.advance

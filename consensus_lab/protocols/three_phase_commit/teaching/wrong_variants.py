@@ -73,6 +73,14 @@ TWO_CRASHES = RefutingSearch({"timers": "late", "crashes": 2})
 ONE_STAYS_DOWN = RefutingSearch({"timers": "late", "crashes": 1, "recover": False})
 TWO_STAY_DOWN = RefutingSearch({"timers": "late", "crashes": 2, "recover": False})
 
+# Without a backup, even the correct rules fail after 14 steps, if the coordinator
+# crashes while it sends PreCommit. A search for a longer run would find that flaw
+# first. So it adds the termination protocol, or begins when PreCommit has arrived.
+WITH_A_BACKUP = {"variant": "termination"}
+AFTER_PRECOMMIT = replace(
+    A_CRASH, after="prepared and alone up to: run until p2.state = PRECOMMIT"
+)
+
 # -- the coordinator prepares ----------------------------------------------------------
 # Each class overrides one rule. It fails in the scripted run `story`, where it violates
 # the invariant `refutes`, or else one of the story's expectations. Within the limits of
@@ -92,7 +100,12 @@ class CommitsInTwoPhases(Coordinator):
 
 
 # Without `refutes`, the bug makes an `expect` line of the story fail.
-@wrong(story="power fails before PreCommit is written", search=TWO_CRASHES, steps=17)
+@wrong(
+    story="power fails before PreCommit is written",
+    search=TWO_CRASHES,
+    cast=WITH_A_BACKUP,
+    steps=18,
+)
 class TellsBeforeItWrites(Coordinator):
     """the coordinator sends PreCommit before it is on disk"""
 
@@ -102,7 +115,13 @@ class TellsBeforeItWrites(Coordinator):
 
 
 # This violates AC1, which says that all decisions are the same.
-@wrong(story="the coordinator forgets", search=TWO_CRASHES, steps=17, refutes="AC1")
+@wrong(
+    story="the coordinator forgets",
+    search=TWO_CRASHES,
+    cast=WITH_A_BACKUP,
+    steps=18,
+    refutes="AC1",
+)
 class RemembersNothing(Coordinator):
     """the coordinator keeps PreCommit in memory only"""
 
@@ -144,7 +163,8 @@ class CommitsAtTheFirstPreAck(Coordinator):
 @wrong(
     story="a PreAck is missing, and the coordinator is lost",
     search=A_CRASH,
-    steps=16,
+    cast=WITH_A_BACKUP,
+    steps=17,
     refutes="AC1",
 )
 class AbortsAsTheCourseDoes(Coordinator):
@@ -154,7 +174,7 @@ class AbortsAsTheCourseDoes(Coordinator):
         self.conclude(Abort(overdue.tx), ctx)
 
 
-@wrong(story="a PreAck is lost", search=A_CRASH, steps=18)
+@wrong(story="a PreAck is lost", search=A_CRASH, cast=WITH_A_BACKUP, steps=19)
 class AsksForVotesAgain(Coordinator):
     """the coordinator asks for votes again after it has sent PreCommit"""
 
@@ -214,7 +234,7 @@ class AbortsAndWritesNothing(Participant):
         self.restore(Abort(overdue.tx))  # enters the state ABORT, without a record
 
 
-@wrong(story="prepared and alone", search=A_CRASH, steps=16)
+@wrong(story="prepared and alone", search=AFTER_PRECOMMIT, steps=7)
 class AbortsPrepared(Participant):
     """a prepared participant aborts, and others in the same state commit"""
 
@@ -289,7 +309,9 @@ class CommitsWhatItHadPrepared(Participant):
             super().doubt(recovered, ctx)
 
 
-@wrong(story="away while others committed", search=A_CRASH, steps=16, refutes="AC1")
+@wrong(
+    story="away while others committed", search=AFTER_PRECOMMIT, steps=7, refutes="AC1"
+)
 class AbortsWhatItHadPromised(Participant):
     """after a crash an uncertain participant aborts, although the others may have
     committed
