@@ -326,6 +326,18 @@ def write_marks(sweep: Sweep, gradebook: Gradebook | None, options: dict[str, An
         text, notes = gradebook.filled(sweep.tally.rows)
         write(options["gradebook"], text)
         click.echo("\n" + "\n".join(f"  {one_line(note)}" for note in notes))
+    warn_of_incomplete_files(sweep, options)
+
+
+def warn_of_incomplete_files(sweep: Sweep, options: dict[str, Any]) -> None:
+    """After Ctrl-C the files have only the results so far, but may have replaced those of a complete run."""
+    has_written_files = any(options[name] for name in ("csv", "json", "gradebook", "feedback", "html"))
+    if sweep.interrupted and has_written_files:
+        sentence = (
+            "Grading was interrupted, so the files that were just written are incomplete. Run the command again before "
+            "you use them. With --resume FILE, a later run continues where an interrupted one has stopped."
+        )
+        click.echo("\n" + tr(sentence), err=True)
 
 
 # -- what all sweeps share ---------------------------------------------------------------------------------------------

@@ -101,6 +101,12 @@ def test_the_live_line_has_states_speed_depth_frontier_and_memory() -> None:
     assert line.endswith(" MB")
 
 
+def test_the_live_line_says_when_the_random_walks_have_begun() -> None:
+    line = check.progress_text(Progress(distinct=900, depth=12, frontier=0, seconds=2.0, walks=3))
+    assert line.startswith("random walk 3  900 states  450 states/s  depth 12  ")
+    assert "frontier" not in line
+
+
 @pytest.mark.long
 def test_the_trail_does_not_depend_on_the_hash_seed(tmp_path: Path, amount) -> None:
     found = {searched(tmp_path, str(seed + 1)) for seed in range(amount(2, soak=3))}

@@ -92,11 +92,22 @@ class CountingClock:
 
 @pytest.mark.parametrize("limit", ["--states 300", "--memory 1", "--states 300 --partial-order"])
 def test_a_walk_finds_what_lies_too_deep_for_the_search(limit: str) -> None:
-    shown = invoke(f"check climbers.py {limit}")
+    # With the usual time limit, a pause of a busy machine could end the walks.
+    shown = invoke(f"check climbers.py {limit} --seconds 3600")
     assert shown.exit_code == 1
     assert shown.output.startswith("They are too high. This violates LOW")
     assert "a random walk found this run, after the search had ended at the limit of" in shown.output
     assert f"A run takes {STEPS_TO_FAIL} steps:" in shown.output
+
+
+@pytest.mark.parametrize(
+    ("options", "is_advised"),
+    [("--states 300", True), ("--order walks", True), ("--states 300 --cast most=9 --order walks", False), ("", False)],
+)
+def test_a_walk_with_many_timeouts_says_how_to_get_a_shorter_run(options: str, is_advised: bool) -> None:
+    shown = invoke(f"check climbers.py {options}")
+    assert shown.exit_code == 1
+    assert ("try a lower --timeouts" in shown.output) == is_advised
 
 
 def test_a_sweep_and_a_readers_search_also_walk() -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.sweep import kinds
+from consensus_lab.sweep.engines import Serial
 from consensus_lab.sweep.feedback import write_feedback
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
@@ -67,6 +68,18 @@ def test_other_processes_write_the_reports_in_the_teachers_language():
     invoke("--lang", "zh", "sweep", "submissions", "ada.py", "--workers", "2", "--feedback", "out")
     (report,) = reports().values()
     assert ("分" in report, "points" in report) == (True, False)
+
+
+@pytest.mark.parametrize("files", [[], ["--csv", "g.csv"], ["--feedback", "out"]])
+def test_ctrl_c_says_that_the_written_files_are_incomplete(files, monkeypatch):
+    def interrupt(engine, work, batches):
+        raise KeyboardInterrupt
+
+    monkeypatch.setattr(Serial, "map_batches", interrupt)
+    Path("ada.py").write_text(PING, "utf-8")
+    shown = sweep("submissions", "ada.py", "--workers", 1, *files)
+    assert shown.exit_code == 3
+    assert ("so the files that were just written are incomplete" in shown.stderr) == bool(files)
 
 
 def test_no_name_leads_out_of_the_folder_or_onto_another_report(tmp_path):
