@@ -38,6 +38,6 @@ ensemble: [start a cluster, run a cluster, start an ensemble, run an ensemble, s
 screen: [consensus-lab play]
 in-the-terminal: [consensus-lab learn, consensus-lab learn pack]
 your-own-protocol: [consensus-lab new protocol]
-checking: [consensus-lab check]
+checking: [run the model checker, use the model checker, consensus-lab check]
 publishing: [mkdocs serve]
 measurements: [make test]
