@@ -101,7 +101,9 @@ def test_an_error_in_a_rule_is_reported_with_its_file(tmp_path: Path) -> None:
     assert failures[0]["what"].endswith(f"oh ({tmp_path / 'mine.py'}, line 6)")
 
 
-def test_bounds_are_proved_or_not_and_a_limit_never_passes() -> None:
+def test_bounds_are_proved_or_not_and_a_limit_never_passes(monkeypatch: pytest.MonkeyPatch) -> None:
+    # Otherwise the advice would depend on how much memory the earlier tests have left in this process.
+    monkeypatch.setattr("consensus_lab.check.engine.memory.machine_memory", lambda: None)
     work = Work("bounds", common_row("two-phase-commit", "participants=1") | {"states": 300, "seconds": 60})
     sweep = Sweep(work, Serial()).run([{"crashes": 0}, {"crashes": 2}])
     assert sweep.tally.counters["proved"] == 1
