@@ -137,7 +137,7 @@ def test_awkward_code_costs_the_same_tests_and_gets_the_same_sentence(tab, insta
     verdict = tab.at(PING.name).grade(text)
     assert marks_in(verdict) == installed(text)
     assert not verdict["exercises"]["SendingCaller"]["passed"]
-    assert verdict["exercises"]["BookingServer"]["passed"] == (kind != "syntax")
+    assert verdict["exercises"]["BookingServer"]["passed"]
 
 
 @pytest.mark.soak(in_ci=["caught limit"], covering="a worker that has to be ended")
