@@ -8,7 +8,7 @@ import select
 import shlex
 import subprocess
 import sys
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 
 import psutil
@@ -95,14 +95,22 @@ def test_ctrl_z_returns_to_the_shell_and_fg_to_the_screen(tmp_path: Path, parent
         lab.wait(lambda text: "step 1/15" in text and "[coordinator]" in text and "? help" in text)
 
 
+def servers_below(process: psutil.Process) -> list[psutil.Process]:
+    """A server's own children don't count: it forks to write a snapshot, and the fork has the same command line."""
+    servers = []
+    for child in process.children():
+        with suppress(psutil.NoSuchProcess):
+            servers += [child] if "serve" in child.cmdline() else servers_below(child)
+    return servers
+
+
 def test_a_suspended_visit_can_be_killed_with_its_servers(tmp_path: Path) -> None:
     visit = [sys.executable, "-m", "consensus_lab", "zk", "show", "--guided"]
     script = '"$@"; read -r; kill %1; read -r'
     command = shlex.join(["env", f"XDG_CONFIG_HOME={tmp_path}", "bash", "--norc", "-ic", script, "bash", *visit])
     with closing(Terminal(needs("tmux"), tmp_path, 100, 30, command)) as lab:
         lab.wait(lambda text: "Enter: visit" in text)
-        processes = psutil.Process(lab.server_pid).children(recursive=True)
-        servers = [process for process in processes if "serve" in process.cmdline()]
+        servers = servers_below(psutil.Process(lab.server_pid))
         assert len(servers) == 3
         lab.keys("C-z")
         lab.wait(lambda text: "Stopped" in text)
