@@ -14,6 +14,7 @@ from tests.released.comparison.runs import Json, Meanings, meaning_of_frames
 from tests.released.comparison.versions import Version
 
 ROUNDS_ON_A_FREE_BOARD = 3
+PLACE_IN_THE_SOURCE = re.compile(r" \([^()]*\.py, line \d+\)$")  # differs between two checkouts
 
 
 class Figure:
@@ -41,7 +42,7 @@ class Figure:
     def meaning_of(self, link: Json) -> Json:
         opened = self.answer("open", **link)
         if "wrong" in opened:
-            return {"refused": opened["wrong"]}
+            return {"refused": PLACE_IN_THE_SOURCE.sub("", opened["wrong"])}
         frames = self._all_frames(opened)
         return meaning_of_frames(frames, opened["data"]["invariants"]) | {
             "refused": None,
@@ -65,7 +66,11 @@ def end_of(shown: Json) -> Json:
 
 def _with_meanings(old: Version, links: dict[str, Json]) -> Json:
     then = {name: Figure(old).meaning_of(link) for name, link in links.items()}
-    assert [name for name in then if then[name]["refused"]] == [], "the release cannot open its own link"
+    for name, meaning in then.items():
+        refusal = meaning["refused"] or ""
+        # A story may need the emptied rule in order to start. Today's code then has to refuse it for the same reason.
+        cannot_start = name == "emptied" and refusal.startswith("before the first step")
+        assert cannot_start or not refusal, f"the release cannot open its own link {name}: {refusal}"
     return {"links": links, "meanings": then}
 
 
