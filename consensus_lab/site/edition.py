@@ -146,6 +146,8 @@ class Edition:
 
     def _moved_sections(self, page: str) -> str:
         """Return the links for a page's old anchors. The English page lists them for all languages."""
+        if page in self._lessons:
+            return forwarding_links(handouts.moved_anchors(self._lessons[page]))
         english_file = self.contents.sources / "pages" / f"{page}.md"
         if not english_file.is_file():
             return ""

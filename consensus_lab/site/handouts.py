@@ -270,6 +270,14 @@ def needs_servers(lesson: Lesson) -> bool:
     return not lesson.own and bool(_english_metadata(lesson.name).get("needs_servers"))
 
 
+def moved_anchors(lesson: Lesson) -> Mapping[str, str]:
+    """Return the new place of each anchor that the lesson's page had in an earlier release."""
+    if lesson.own:
+        return {}
+    moved: Mapping[str, str] = _english_metadata(lesson.name).get("moved", {})
+    return moved
+
+
 def hints(lesson: Lesson) -> str:
     """Return the lesson's hints in Markdown, each in a box of its own that is closed at first."""
     # In hints.md, each exercise has a heading "## ", and each of its hints a heading "### ".

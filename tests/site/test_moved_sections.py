@@ -1,5 +1,7 @@
 """An old anchor leads to its section's new place. tests/released/comparison checks that no released one is lost."""
 
+import re
+
 import pytest
 
 from consensus_lab.language.catalogue import speaking
@@ -27,6 +29,25 @@ def test_a_moved_anchor_has_left_its_page_and_has_a_target():
             new_text = handouts.page(lesson) if lesson else read(ENGLISH, page)
             if anchor and not MARKER.search(new_text):  # A marker adds anchors that only a build can tell.
                 assert has_anchor(new_text, anchor), (name, target)
+
+
+@pytest.mark.parametrize("folder", [ENGLISH, CHINESE], ids=["en", "zh"])
+def test_a_figure_that_has_left_its_page_keeps_both_of_its_anchors(folder):
+    """The figure itself has the anchor story-NAME, and its title has title-NAME, to which the search links."""
+    lacking = []
+    for name in NAMES:
+        kept = set(re.findall(r'<span id="([\w-]+)"', read(folder, name)))
+        kept.update(metadata_of(read(ENGLISH, name)).get("moved", {}))
+        figures = [anchor.removeprefix("story-") for anchor in kept if anchor.startswith("story-")]
+        lacking += [f"{name}#title-{figure}" for figure in figures if f"title-{figure}" not in kept]
+    assert sorted(lacking) == []
+
+
+@pytest.mark.parametrize(("language", "anchor"), [("en", "project-your-own-zookeeper"), ("zh", "zookeeper")])
+def test_the_page_of_a_lesson_keeps_the_anchor_of_its_old_title(language, anchor):
+    with speaking(language):
+        text = Edition(Contents()).markdown("lesson-own-zookeeper", marker_text)
+    assert f'<a class="moved" id="{anchor}" href="lesson-own-zookeeper.html">' in text
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
