@@ -9,6 +9,7 @@ import sys
 import tracemalloc
 from dataclasses import replace
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from threading import Event, current_thread
 from unittest.mock import Mock
 
@@ -29,6 +30,7 @@ from consensus_lab.zookeeper.teaching.recordings.feed import Feed, Window
 from consensus_lab.zookeeper.teaching.recordings.following import Following
 from consensus_lab.zookeeper.teaching.recordings.log_following import PAST, follow
 from consensus_lab.zookeeper.teaching.recordings.recording import read_recordings
+from tests.alone import in_a_new_process
 from tests.patience import until
 from tests.tui.screens import on_screen, screen_text, settled
 from tests.tui.test_live import watching
@@ -325,10 +327,14 @@ async def test_the_board_is_drawn_only_once_when_the_window_moves(servers, feed:
 
 
 @pytest.mark.soak_only(ci_runs="test_memory_stays_flat")
+def test_a_busy_board_leaves_no_garbage_that_needs_a_full_collection() -> None:
+    in_a_new_process(count_the_garbage_of_a_busy_board)
+
+
 @on_screen
-async def test_a_busy_board_leaves_no_garbage_that_needs_a_full_collection(servers, feed: Feed, monkeypatch) -> None:
-    monkeypatch.setattr(feed_module, "KEPT_SIZE", 2 * feed_module.BURST_SIZE)
-    monkeypatch.setattr(feed_module, "FULL_SIZE", 5 * feed_module.BURST_SIZE)
+async def count_the_garbage_of_a_busy_board() -> None:
+    feed_module.KEPT_SIZE = 2 * feed_module.BURST_SIZE
+    feed_module.FULL_SIZE = 5 * feed_module.BURST_SIZE
 
     async def bursts(count: int) -> None:
         for _ in range(count):
@@ -339,9 +345,14 @@ async def test_a_busy_board_leaves_no_garbage_that_needs_a_full_collection(serve
             await settled(app, pilot)
             gc.collect(generation=1)
 
-    async with watching(Window(feed, "Busy")) as (app, pilot):
-        await bursts(6)
-        gc.collect()
-        await bursts(10)
-        assert gc.collect() < 200  # A single line of a picture has about 25 objects.
-        assert "counter '320'" in screen_text(app)
+    with TemporaryDirectory() as folder:
+        servers = BusyEnsemble(Path(folder))
+        feed = Feed(Following(servers.folder))
+        catch_up(feed)
+        async with watching(Window(feed, "Busy")) as (app, pilot):
+            await bursts(6)
+            gc.collect()
+            await bursts(10)
+            garbage = gc.collect()
+            assert garbage < 200, f"{garbage} objects in cycles"  # A single line of a picture has about 25 objects.
+            assert "counter '320'" in screen_text(app)
