@@ -65,7 +65,8 @@ def graded(system: str, folder: Path, text: str, *words: str) -> tuple[int, str,
 def test_a_solution_gets_all_points(tmp_path: Path, system: str, lesson: str, exercise: str):
     code, _, report = graded(system, tmp_path, find_lesson(lesson).read("solution.py"), exercise)
     assert (code, report["status"], report["left_out"]) == (0, "pass", [])
-    assert report["score"] == report["max_score"] > 0
+    extra_credit = sum(test["points"] for test in report["tests"] if test["extra"])
+    assert report["score"] == report["max_score"] + extra_credit > 0
     assert lesson != "12" or "real server" in report["rubric"]
 
 
