@@ -43,6 +43,13 @@ SHOW_OTHER_SLIDES = """
 """
 
 
+@pytest.fixture
+def browser(browser):
+    """Start on an empty page. A link to a slide of the open lecture would keep what an earlier test did there."""
+    browser.get("about:blank")
+    return browser
+
+
 def shown(browser, selector=".hall[open]"):
     return until(lambda: browser.find_element(By.CSS_SELECTOR, selector).text)
 
