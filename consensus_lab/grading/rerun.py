@@ -18,9 +18,9 @@ from consensus_lab.kernel.service import ANSWERED, stall
 from consensus_lab.kernel.trace import RAISED, Record
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.migrations.failure_messages import command_in
 from consensus_lab.narrator.origins import Origins
 from consensus_lab.narrator.suspects import Suspect, suspect_in
-from consensus_lab.old_versions.failure_messages import command_in
 from consensus_lab.scenarios.replay import Replayed, replay
 from consensus_lab.sim import Pick, Submit
 

@@ -21,7 +21,7 @@ Draw = TypeVar("Draw", bound=Callable[..., object])
 EDITION = 7
 """The current version of the rules by which a seed becomes a sheet. It increases only when a sheet or its key changes.
 
-The course's generators draw only this edition. `old_versions/problem_editions.py` supplies the earlier ones.
+The course's generators draw only this edition. `migrations/problem_editions.py` supplies the earlier ones.
 """
 
 

@@ -13,7 +13,7 @@ from dataclasses import replace
 from types import ModuleType
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.old_versions.earlier_stills import in_todays_words
+from consensus_lab.migrations.earlier_stills import in_todays_words
 from consensus_lab.scenarios.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
 from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES

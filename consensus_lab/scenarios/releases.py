@@ -4,7 +4,7 @@ A free board is a run without a story, in which the viewer chooses what happens.
 
 A lecture or a link names a story, and counts its rounds or steps. It would lose its meaning whenever the story is
 edited or renamed, so it plays the story of the release that it was made with. Each earlier release has an archive in
-`old_versions/stories/`, which `tests/released/story_archives.py` writes from git history. `released_stories` makes
+`migrations/stories/`, which `tests/released/story_archives.py` writes from git history. `released_stories` makes
 scenarios of it.
 """
 
@@ -18,10 +18,10 @@ import consensus_lab
 from consensus_lab.installation import PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import add_translations, tr
-from consensus_lab.old_versions.archives import ARCHIVES as ARCHIVES
-from consensus_lab.old_versions.archives import archive_file as archive_file
-from consensus_lab.old_versions.archives import stories_in
-from consensus_lab.old_versions.earlier_casts import EARLIER_DEFAULTS
+from consensus_lab.migrations.archives import ARCHIVES as ARCHIVES
+from consensus_lab.migrations.archives import archive_file as archive_file
+from consensus_lab.migrations.archives import stories_in
+from consensus_lab.migrations.earlier_casts import EARLIER_DEFAULTS
 from consensus_lab.scenarios.descriptor import is_ours
 
 

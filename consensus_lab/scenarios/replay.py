@@ -17,8 +17,8 @@ from consensus_lab.kernel.notation import parts_of, same_values
 from consensus_lab.kernel.trace import BadText, Record, StepLine, read
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
-from consensus_lab.old_versions import late_lock
-from consensus_lab.old_versions.earlier_casts import EARLIER_ATTRIBUTES, EARLIER_CLASSES
+from consensus_lab.migrations import late_lock
+from consensus_lab.migrations.earlier_casts import EARLIER_ATTRIBUTES, EARLIER_CLASSES
 from consensus_lab.scenarios.catalogue import make_cast, words_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage, switched_on

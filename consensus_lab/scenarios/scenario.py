@@ -20,7 +20,7 @@ from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
-from consensus_lab.old_versions import late_lock
+from consensus_lab.migrations import late_lock
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.catalogue import (
     recast,

@@ -20,8 +20,8 @@ from consensus_lab.grading.exercise_text import (
     tokens_of,
 )
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
-from consensus_lab.old_versions.blanks import is_released_blank
-from consensus_lab.old_versions.starts import STARTS
+from consensus_lab.migrations.blanks import is_released_blank
+from consensus_lab.migrations.starts import STARTS
 from consensus_lab.steps.files import steps_of
 
 

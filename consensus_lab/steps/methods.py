@@ -36,7 +36,7 @@ from consensus_lab.grading.exercise_text import (
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.tasks import task_of
 from consensus_lab.language.sentences import tr
-from consensus_lab.old_versions.blanks import is_released_blank
+from consensus_lab.migrations.blanks import is_released_blank
 from consensus_lab.steps.files import Step
 
 INDENT = "    "

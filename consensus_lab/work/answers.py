@@ -19,7 +19,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.old_versions.course_files import is_earlier_starting_code
+from consensus_lab.migrations.course_files import is_earlier_starting_code
 from consensus_lab.scenarios.user_files import python_name, read_text
 from consensus_lab.work.exports import Export
 from consensus_lab.work.packs import SEVERAL_LESSONS, TIME, About

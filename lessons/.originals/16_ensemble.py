@@ -13,7 +13,6 @@ rules missing. The README explains what each rule must do and what you can use.
 from collections.abc import Sequence
 
 from consensus_lab.grading.predictions import Prediction, Story
-from consensus_lab.grading.servers.real_ensemble import Ensemble
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.election.messages import Vote, address_of
 from consensus_lab.protocols.zab.messages import REVALIDATE, Zxid
@@ -21,6 +20,7 @@ from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.quorum.messages import Requests
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
+from consensus_lab.zookeeper.teaching.exercises.servers.real_ensemble import Ensemble
 
 
 class Forecast(Prediction):

@@ -7,8 +7,8 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client import ConnectionLoss, Watcher, again
 from consensus_lab.zookeeper.recipes.exactly_once import number
 from consensus_lab.zookeeper.recipes.locks import Lock, ReadLock, WriteLock
-from consensus_lab.zookeeper.simulation.messages import Write
-from consensus_lab.zookeeper.simulation.store_process import Store
+from consensus_lab.zookeeper.teaching.simulation.messages import Write
+from consensus_lab.zookeeper.teaching.simulation.store_process import Store
 
 
 class ExclusiveLock(WriteLock):

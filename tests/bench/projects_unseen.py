@@ -31,7 +31,7 @@ from consensus_lab.grading.reports import Report
 from consensus_lab.grading.rerun import rerun
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
-from consensus_lab.old_versions.failure_messages import command_in
+from consensus_lab.migrations.failure_messages import command_in
 from consensus_lab.scenarios.targets import cast_of
 from tests.bench import unseen_bugs
 from tests.bench.projects_marks import code_called_in

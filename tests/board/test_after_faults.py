@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions.lecture_keys import Keys
+from consensus_lab.migrations.lecture_keys import Keys
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.typed import request_of
 from consensus_lab.sim.reading import read_choice

@@ -109,7 +109,7 @@ class TestCountingServer:
 
     @pytest.mark.points(1)
     def test_half(self, exercise):
-        from consensus_lab.old_versions.single_call import same_answers
+        from consensus_lab.migrations.single_call import same_answers
 
         same_answers(exercise.CountingServer, lambda kind, asks: asks and kind.count(None, None, None), [True, False])
 """

@@ -9,7 +9,7 @@ from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.lectures.runs import notes, runs_of
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions.lecture_anchors import TABLE, released_anchors
+from consensus_lab.migrations.lecture_anchors import TABLE, released_anchors
 from consensus_lab.site.lectures import quoted, with_released_anchors
 from consensus_lab.turns.slides import turns_in
 

@@ -13,7 +13,7 @@ pytestmark = pytest.mark.long
 
 LAYERS = (
     *("exit_codes", "kernel", "presentation", "sim", "scenarios", "narrator", "net", "check", "board", "on_tcp"),
-    *("grading", "problems", "work", "classroom", "sweep", "tui", "site", "site/browser", "cli", "old_versions"),
+    *("grading", "problems", "work", "classroom", "sweep", "tui", "site", "site/browser", "cli", "migrations"),
     *("protocols", "protocols/replicated_log", "protocols/atomic_commit"),
     *("protocols/paxos", "protocols/paxos/teaching", "zookeeper"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "serve", "connect")),

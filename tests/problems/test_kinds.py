@@ -13,7 +13,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions.problem_editions import archived_edition
+from consensus_lab.migrations.problem_editions import archived_edition
 from consensus_lab.problems import catalogue
 from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, kinds_of, problems_of, warm_up
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, EDITION, Problem

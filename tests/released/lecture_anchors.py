@@ -1,4 +1,4 @@
-"""Adds the anchors of a release's lectures to `consensus_lab/old_versions/lecture_anchors.txt`.
+"""Adds the anchors of a release's lectures to `consensus_lab/migrations/lecture_anchors.txt`.
 
 `make release` runs this file with the release on its path. It then prints that release's rows of the table.
 """

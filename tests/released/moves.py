@@ -1,4 +1,4 @@
-"""Write the last section of `consensus_lab/old_versions/import_paths.txt`: run this after a move, a merge or a rename.
+"""Write the last section of `consensus_lab/migrations/import_paths.txt`: run this after a move, a merge or a rename.
 
 It compares the package with the commit of the last release, which the section's heading names, and finds each class,
 function and constant again by its text. A module that is gone leads to where most of its text is now. A
@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 REPO = Path(__file__).resolve().parents[2]  # not from conftest.py: the package may not import until this has run
 
-TABLE = REPO / "consensus_lab" / "old_versions" / "import_paths.txt"
+TABLE = REPO / "consensus_lab" / "migrations" / "import_paths.txt"
 HEADING = re.compile(r"^# Since .*, which is commit (\w+)\n", re.M)
 BY_HAND = "# by hand"
 SAME_NAME, OTHER_NAME = 0.4, 0.75
@@ -105,7 +105,7 @@ def nearest_package(module: str, present: dict[str, dict[str, Definition]]) -> s
     """For a module of which nothing is left: its path can still be imported."""
     while module and module not in present:
         module = module.rpartition(".")[0]
-    return module or "old_versions"
+    return module or "migrations"
 
 
 def sources_at(commit: str) -> dict[str, str]:

@@ -15,7 +15,7 @@ import tomllib
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.old_versions.archives import archive_file, simulator_file
+from consensus_lab.migrations.archives import archive_file, simulator_file
 from consensus_lab.scenarios.releases import current_release, release_number
 from tests.released import lecture_anchors, sheet_digests, simulator_archives, story_archives
 from tests.released.history import REPO, source_of
@@ -23,7 +23,7 @@ from tests.released.new_version import begin_version
 
 HERE = Path(__file__).parent
 RECORDS = Path("tests", "released")
-OLD_VERSIONS = Path("consensus_lab", "old_versions")
+OLD_VERSIONS = Path("consensus_lab", "migrations")
 EXAMPLE = "make release COMMIT=1234abcd NEXT=1.2.0"
 
 

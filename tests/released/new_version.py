@@ -43,7 +43,7 @@ def _files_in(repository: Path, folders: tuple[str, ...], suffixes: tuple[str, .
     files = []
     for folder in folders:
         for file in (repository / folder).rglob("*"):
-            if file.suffix in suffixes and "old_versions" not in file.relative_to(repository).parts:
+            if file.suffix in suffixes and "migrations" not in file.relative_to(repository).parts:
                 files.append(file)
     return files
 

@@ -13,9 +13,9 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-from consensus_lab.old_versions.archived_simulators import STYLE, sentences_file
-from consensus_lab.old_versions.archives import BORROWED, packed_stories, simulator_file, simulator_in, stories_in
-from consensus_lab.old_versions.problem_editions import SHEET_SENTENCES, WORDING
+from consensus_lab.migrations.archived_simulators import STYLE, sentences_file
+from consensus_lab.migrations.archives import BORROWED, packed_stories, simulator_file, simulator_in, stories_in
+from consensus_lab.migrations.problem_editions import SHEET_SENTENCES, WORDING
 from consensus_lab.scenarios.releases import release_number
 from consensus_lab.site.browser.worker import read_sentences
 from tests.released.story_archives import ROOT, base_of
@@ -62,7 +62,7 @@ def files_of(release: str) -> dict[str, bytes]:
         with zipfile.ZipFile(io.BytesIO(packed.stdout)) as sources:
             sources.extractall(folder)
         # A release that has an archive of older stories needs it for links that play those on its rules.
-        older_stories = Path(folder).glob("consensus_lab/old_versions/stories/*.json.gz")
+        older_stories = Path(folder).glob("consensus_lab/migrations/stories/*.json.gz")
         files = {}
         for file in older_stories:
             files[file.relative_to(folder).as_posix()] = packed_stories(stories_in(release_of_stories(file.name)))

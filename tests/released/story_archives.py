@@ -15,7 +15,7 @@ from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.old_versions.archives import ARCHIVES, archive_file, packed_stories, stories_in
+from consensus_lab.migrations.archives import ARCHIVES, archive_file, packed_stories, stories_in
 from consensus_lab.scenarios.releases import release_number
 
 ROOT = Path(__file__).parents[2]

@@ -32,14 +32,14 @@ def test_no_released_blank_is_taken_for_the_learners_work(version):
                 verdicts[lesson.name, step.exercise] = is_unwritten(text, lesson, step.exercise)
     assert verdicts
     mistaken = [exercise for exercise, is_blank in verdicts.items() if not is_blank]
-    assert mistaken == [], "add their checksums to old_versions/blanks.py"
+    assert mistaken == [], "add their checksums to migrations/blanks.py"
 
 
 @pytest.mark.soak(in_ci=[LAST_RELEASE], covering="the latest release")
 @pytest.mark.parametrize("version", releases_since("0.7.0"))  # the first release with steps
 def test_no_released_start_is_taken_for_the_learners_work(version):
     released = Path(source_of(COMMITS[version]).name, "lessons")
-    advice = "add its start to old_versions/starts.py"
+    advice = "add its start to migrations/starts.py"
     files = sorted(released.glob("*/steps.toml"))
     assert files
     for file in files:

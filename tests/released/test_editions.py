@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.old_versions.problem_editions import RELEASES_OF_EDITION, releases_of
+from consensus_lab.migrations.problem_editions import RELEASES_OF_EDITION, releases_of
 from consensus_lab.problems.problem import EDITION
 from tests.released.history import LAST_RELEASE, releases_since
 from tests.released.sheet_digests import FILE_NAME, digests_of
@@ -27,7 +27,7 @@ def advice_on(edition: int) -> str:
     return (
         f"Edition {edition} has been released, so its sheets and keys must stay as they are. If your change is "
         f"intended, freeze it and start the next one: add `{edition}: {json.dumps(releases_with(edition))},` to "
-        "RELEASES_OF_EDITION in consensus_lab/old_versions/problem_editions.py, and set "
+        "RELEASES_OF_EDITION in consensus_lab/migrations/problem_editions.py, and set "
         f"`EDITION = {edition + 1}` in consensus_lab/problems/problem.py. "
         'See "Editions" in consensus_lab/problems/README.md.'
     )

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.old_versions.import_paths import _present_path, moved
+from consensus_lab.migrations.import_paths import _present_path, moved
 from tests.released.history import COMMITS
 from tests.released.moves import rows, sources_at
 

@@ -30,7 +30,7 @@ FILES = {
     "consensus_lab/protocols/paxos/paxos.lecture": "release: {version}\nsay: Since 1.9.0, it is so.\n",
     "consensus_lab/protocols/paxos/turn.wait.txt": "release: {version}\n",
     "consensus_lab/protocols/AUTHORS_GUIDE.md": "release: {version}\n",
-    "consensus_lab/old_versions/story.txt": "release: 1.9.0\n",
+    "consensus_lab/migrations/story.txt": "release: 1.9.0\n",
     "lessons/03_paxos/steps.toml": 'format = 2\nrelease = "{version}"\n',
     "lessons/03_paxos/pinned.txt": "release: 1.1.0\n",
     "site/pages/files.md": 'Since 1.9.0, write `release: {version}`, `release="{version}"` or `"{version}"`.\n',

@@ -47,7 +47,7 @@ AREAS: dict[str, Callable[[], Iterable[Sentence]]] = {
     "player": of_player,
     "site": of_site,
     "excerpts": of_excerpts,
-    "grader": partial(of_code, "grading", "old_versions", "steps", "turns", "work"),
+    "grader": partial(of_code, "grading", "migrations", "steps", "turns", "work"),
 }
 """The files of a language, and where their sentences come from."""
 

@@ -539,7 +539,7 @@ def of_screen() -> Iterator[Sentence]:
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
     yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "on_tcp", "language")
-    late_lock = PACKAGE / "old_versions" / "late_lock.py"
+    late_lock = PACKAGE / "migrations" / "late_lock.py"
     yield from _of_file(late_lock, _said_in(late_lock))
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())
 

@@ -53,7 +53,7 @@ def test_steps_without_a_release_replay_the_stories_of_0_7_which_a_browser_gets_
     old = Lesson(OLD_COPY, own=True)
     run = replay(old, steps_of(old).named("in-doubt"), find_lesson("two-phase-commit").folder / "solution.py")
     assert (run.harm, run.error) == ("", "")
-    assert list(_archived_stories_for(old)) == ["consensus_lab/old_versions/stories/0.7.0.json.gz"]
+    assert list(_archived_stories_for(old)) == ["consensus_lab/migrations/stories/0.7.0.json.gz"]
     assert _archived_stories_for(find_lesson("raft")) == {}
 
 

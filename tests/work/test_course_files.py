@@ -15,7 +15,7 @@ from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import Lesson, find_lesson, is_secret, lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.old_versions.course_files import checksum
+from consensus_lab.migrations.course_files import checksum
 from consensus_lab.site.browser.grading import folders as in_browser
 from consensus_lab.work import archives, course_files
 from consensus_lab.work.archives import MOST_OF_A_STUDENT, Allowance
@@ -190,7 +190,7 @@ def test_a_teachers_own_solution_and_modules_are_no_answers():
 @pytest.mark.soak(in_ci=["0.3.0", "0.11.0", "today"], covering="other wording without path.toml, and the latest")
 @pytest.mark.parametrize("release", [*COMMITS, "today"])
 def test_the_lessons_of_each_release_have_no_answers_even_for_a_kit(release, monkeypatch):
-    """If a project's solution or starting code is not recognized, add its checksum to old_versions/course_files.py."""
+    """If a project's solution or starting code is not recognized, add its checksum to migrations/course_files.py."""
     try:
         source = REPO if release == "today" else Path(source_of(COMMITS[release]).name)
     except LookupError as error:

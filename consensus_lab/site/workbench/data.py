@@ -18,8 +18,8 @@ from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson, part_of_h
 from consensus_lab.grading.tasks import available_calls, experiment_after, parts_of, task_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.old_versions.blanks import CHECKSUMS
-from consensus_lab.old_versions.starts import STARTS
+from consensus_lab.migrations.blanks import CHECKSUMS
+from consensus_lab.migrations.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout

@@ -12,7 +12,7 @@ from consensus_lab.grading.findings import NotJudged, Refuted
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.projects.runs import survives
-from consensus_lab.old_versions.failure_messages import command_in
+from consensus_lab.migrations.failure_messages import command_in
 from consensus_lab.protocols.atomic_commit import cast
 from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.user_modules import load_module

@@ -5,8 +5,8 @@ After a change, run `python -m tests.released.comparison.records`.
 
 from collections.abc import Iterable
 
-from consensus_lab.old_versions.archives import stories_in
-from consensus_lab.old_versions.problem_editions import RELEASES_OF_EDITION
+from consensus_lab.migrations.archives import stories_in
+from consensus_lab.migrations.problem_editions import RELEASES_OF_EDITION
 from tests.released.comparison.differences import intended_differences
 from tests.released.comparison.kinds import COMPARED
 from tests.released.comparison.runs import TEMPLATE

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab import __version__
-from consensus_lab.old_versions.archives import stories_in
+from consensus_lab.migrations.archives import stories_in
 from tests.conftest import missing
 from tests.released.comparison.cases_in_ci import IN_CI, LAST
 from tests.released.comparison.differences import Difference, differences, intended_differences, objections

@@ -15,8 +15,8 @@ import pytest
 from consensus_lab import __version__
 from consensus_lab.grading.authoring.kits import _package_with
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions import archived_simulators, archives
-from consensus_lab.old_versions.archives import SIMULATORS, simulator_in
+from consensus_lab.migrations import archived_simulators, archives
+from consensus_lab.migrations.archives import SIMULATORS, simulator_in
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser import links
 from consensus_lab.site.browser.live_story import LiveStory

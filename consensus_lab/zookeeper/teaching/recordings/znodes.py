@@ -17,7 +17,7 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.invariant import View
 from consensus_lab.language.escaping import quoted_bytes
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.old_versions.rejected_writes import error_in_sentence
+from consensus_lab.migrations.rejected_writes import error_in_sentence
 from consensus_lab.presentation.picture import Board, Chip, Grid, Item, Path, Tone, Tree, remembered
 from consensus_lab.protocols.zab.messages import ZERO, Txn, Zxid
 from consensus_lab.protocols.zab.teaching import board as zab

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.grading.findings import NeverEnds, Refuted
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.old_versions.recipes import OneListingQueue
+from consensus_lab.migrations.recipes import OneListingQueue
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import filing

@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.findings import NotJudged, Refuted
-from consensus_lab.old_versions.single_call import Case, Lost, same_answers, same_results
+from consensus_lab.migrations.single_call import Case, Lost, same_answers, same_results
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.configuration import Follower

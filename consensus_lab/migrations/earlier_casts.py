@@ -7,8 +7,8 @@ EARLIER_DEFAULTS = {
 release. The oldest release is first."""
 
 EARLIER_CLASSES = {
-    "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": "consensus_lab.old_versions.recipes:OneRoundBarrier",
-    "consensus_lab.zookeeper.recipes.queues:Queue": "consensus_lab.old_versions.recipes:OneListingQueue",
+    "consensus_lab.zookeeper.recipes.barriers:DoubleBarrier": "consensus_lab.migrations.recipes:OneRoundBarrier",
+    "consensus_lab.zookeeper.recipes.queues:Queue": "consensus_lab.migrations.recipes:OneListingQueue",
 }
 """Maps each class whose behavior has changed since a release to a copy of its old version, which replays old traces."""
 

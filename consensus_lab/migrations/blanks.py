@@ -6,7 +6,7 @@ A step replaces a blank with its starting code. It must not simply ignore commen
 
 from zlib import crc32
 
-from consensus_lab.old_versions.starts import STARTS
+from consensus_lab.migrations.starts import STARTS
 
 OF_BLANKS: dict[str, tuple[int, ...]] = {
     "RecoveringCoordinator": (1212597476, 2980538054, 3022459124, 3133296801),

@@ -1,2 +1,0 @@
-# An old import path, which a starting file uses. Only editors and type checkers read this: see old_versions/README.md.
-from consensus_lab.zookeeper.teaching.simulation.messages import Write as Write
