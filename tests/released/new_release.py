@@ -15,16 +15,20 @@ import tomllib
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.migrations.archives import archive_file, simulator_file
+from consensus_lab.migrations.archives import archive_file
 from consensus_lab.scenarios.releases import current_release, release_number
-from tests.released import lecture_anchors, sheet_digests, simulator_archives, story_archives
+from tests.released import lecture_anchors, sheet_digests, story_archives
 from tests.released.history import REPO, source_of
 from tests.released.new_version import begin_version
 
 HERE = Path(__file__).parent
 RECORDS = Path("tests", "released")
-OLD_VERSIONS = Path("consensus_lab", "migrations")
+ANCHORS = Path("consensus_lab", "migrations", "lecture_anchors.txt")
 EXAMPLE = "make release COMMIT=1234abcd NEXT=1.2.0"
+WITHDRAWN_HEADING = """\
+# What the latest release offered, and we have removed on purpose. Write each entry as the failing test prints it.
+# The upgrade notes in CHANGELOG.md must name it, too. `make release` empties this list.
+"""
 
 
 class Refused(Exception):
@@ -55,9 +59,8 @@ def checked_release(repository: Path, version: str, commit: str, next_version: s
     if f'__version__ = "{version}"' not in package:
         raise Refused(f"Commit {commit} doesn't have the current version, which is {version}.")
 
-    for path in (repository / RECORDS / version, archive_file(version), simulator_file(version)):
-        if path.exists():
-            raise Refused(f"Release {version} has already been recorded, because {path} exists.")
+    if archive_file(version).exists():
+        raise Refused(f"Release {version} has already been recorded, because {archive_file(version)} exists.")
     if _git(repository, "status", "--porcelain"):
         raise Refused("Commit or stash your changes first, so that git can show and undo what this command writes.")
     return Release(version, short_hash)
@@ -92,20 +95,13 @@ def record(release: Release, next_version: str, python: str) -> None:
     anchors = printed_by(release, python, "lecture_anchors.py")
     stories = story_archives.surveyed(release.commit)
 
-    print("Writing its records and archives", flush=True)
-    folder = REPO / RECORDS / release.version
-    folder.mkdir()
-    for name, text in records.items():
-        _write(folder / name, text)
+    print("Writing its records and the archive of its stories", flush=True)
+    replace_promises(REPO, records)
     story_archives.store(release.version, stories)
-    simulator_archives.store(release.version, simulator_archives.files_of(release.version))
     add_to_tables(REPO, release, story_archives.digest_of(release.version), anchors)
 
     print(f"Beginning {next_version}", flush=True)
     begin_version(REPO, release.version, next_version)
-    # These run in new processes, because this one has imported the old version and the old list of releases.
-    for module in ("tests.released.moves", "tests.released.comparison.records"):
-        subprocess.run([sys.executable, "-m", module], cwd=REPO, check=True)
 
 
 def printed_by(release: Release, python: str, script: str, *arguments: str) -> str:
@@ -117,16 +113,21 @@ def printed_by(release: Release, python: str, script: str, *arguments: str) -> s
     return subprocess.check_output(command, env=environment, encoding="utf-8")
 
 
+def replace_promises(repository: Path, records: dict[str, str]) -> None:
+    """Replace the records of the previous release. Nothing has been withdrawn from the new one yet."""
+    folder = repository / RECORDS / "latest"
+    folder.mkdir(exist_ok=True)
+    for name, text in records.items():
+        _write(folder / name, text)
+    _write(folder / "withdrawn.txt", WITHDRAWN_HEADING)
+
+
 def add_to_tables(repository: Path, release: Release, story_digest: str, anchors: str) -> None:
-    """Enter the release in the history, the digests of the stories, the import paths and the lectures' anchors."""
+    """Enter the release in the history, the digests of the stories and the lectures' anchors."""
     _add_entry(repository / RECORDS / "history.py", "COMMITS", release.version, release.commit)
     _add_entry(repository / RECORDS / "test_story_archives.py", "DIGESTS", release.version, story_digest)
 
-    import_paths = repository / OLD_VERSIONS / "import_paths.txt"
-    heading = f"# Since {release.version}, which is commit {release.commit}\n"
-    _write(import_paths, import_paths.read_text("utf-8") + heading)
-
-    anchor_table = repository / OLD_VERSIONS / "lecture_anchors.txt"
+    anchor_table = repository / ANCHORS
     _write(anchor_table, lecture_anchors.merged(anchor_table.read_text("utf-8"), anchors))
 
 
@@ -149,10 +150,7 @@ def remaining_tasks(repository: Path, release: Release) -> list[str]:
         f"{RECORDS / release.version}, and add a test that opens the sample."
     ]
     if _git(repository, "diff", "--name-only", release.commit, "--", "consensus_lab/*.lecture"):
-        tasks.append(
-            f"Lectures have changed since {release.commit}. If a slide has moved, correct its number in "
-            f"{OLD_VERSIONS / 'lecture_anchors.txt'}."
-        )
+        tasks.append(f"Lectures have changed since {release.commit}. If a slide has moved, correct it in {ANCHORS}.")
     return [*tasks, "Run `make test-all ARGS=tests/released`, and commit the result."]
 
 

@@ -1,8 +1,7 @@
 """Record what a version offers: its `commands` and options, its public `names`, and the `members` of its classes.
 
-`make release` runs this file with the release on its path, and stores each kind in `tests/released/VERSION/KIND.txt`.
-The names are those of `consensus_lab/public_api.toml`. Versions up to 0.3.0 had no such list, so their records hold
-every name that a page or a lesson mentioned, and the path of every module.
+`make release` runs this file with the release on its path, and stores each kind in `tests/released/latest/KIND.txt`.
+The names are those of `consensus_lab/public_api.toml`.
 """
 
 import importlib

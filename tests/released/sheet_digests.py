@@ -19,17 +19,17 @@ from consensus_lab.problems.problem import EDITION
 FILE_NAME = "sheet_digests.json"
 
 
-def digests_of(edition: int, language: str) -> dict[str, str]:
+def digests_of(language: str) -> dict[str, str]:
     """One digest for each kind of problem, and one for the text above the first problem."""
     # Each language has its own seed, so that they check different draws.
-    options = ["--seed", f"released-{language}", "--edition", str(edition), "--lang", language]
+    options = ["--seed", f"released-{language}", "--edition", str(EDITION), "--lang", language]
     with TemporaryDirectory() as folder, speaking(ENGLISH):
         result = CliRunner().invoke(main, ["problems", *options, "--out", folder], catch_exceptions=False)
         assert result.exit_code == 0, result.output
         on_sheet = _sections_of(Path(folder, "sheets", "sheet.md"))
         in_key = _sections_of(Path(folder, "key", "sheet.md"))
 
-    names = ["heading", *map(name_of, kinds_of([], edition))]
+    names = ["heading", *map(name_of, kinds_of([]))]
     digests = {}
     for name, problem, answer in zip(names, on_sheet, in_key, strict=True):
         digests[name] = sha256((problem + answer).encode()).hexdigest()[:12]
@@ -41,5 +41,5 @@ def _sections_of(file: Path) -> list[str]:
 
 
 if __name__ == "__main__":
-    by_language = {language: digests_of(EDITION, language) for language in languages()}
+    by_language = {language: digests_of(language) for language in languages()}
     print(json.dumps({"edition": EDITION, "digests": by_language}, indent=1))

@@ -9,11 +9,11 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import needs
-from tests.released import simulator_archives, story_archives
+from tests.released import story_archives
 from tests.released.history import COMMITS, REPO
 from tests.released.lecture_anchors import merged
 from tests.released.new_release import (
-    OLD_VERSIONS,
+    ANCHORS,
     RECORDS,
     Refused,
     Release,
@@ -21,6 +21,7 @@ from tests.released.new_release import (
     checked_release,
     main,
     remaining_tasks,
+    replace_promises,
     require_oldest_python,
 )
 from tests.released.new_version import begin_version
@@ -57,8 +58,7 @@ def test_a_new_version_replaces_only_the_current_one_and_gets_a_section_in_the_c
 
 def test_a_release_is_added_to_the_end_of_each_table(tmp_path: Path):
     history, digests = RECORDS / "history.py", RECORDS / "test_story_archives.py"
-    paths, anchors = OLD_VERSIONS / "import_paths.txt", OLD_VERSIONS / "lecture_anchors.txt"
-    for table in (history, digests, paths, anchors):
+    for table in (history, digests, ANCHORS):
         (tmp_path / table).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(REPO / table, tmp_path / table)
     add_to_tables(tmp_path, Release("9.9.9", "1234abcd"), "feed", "lecture/new 1 title\n")
@@ -69,8 +69,7 @@ def test_a_release_is_added_to_the_end_of_each_table(tmp_path: Path):
     new_history = runpy.run_path(str(tmp_path / history))
     assert (new_history["COMMITS"], new_history["LAST_RELEASE"]) == (COMMITS | {"9.9.9": "1234abcd"}, "9.9.9")
     assert '",\n    "9.9.9": "feed",\n}\n' in (tmp_path / digests).read_text("utf-8")
-    assert added_to(paths) == "# Since 9.9.9, which is commit 1234abcd\n"
-    assert added_to(anchors) == "lecture/new 1 title\n"
+    assert added_to(ANCHORS) == "lecture/new 1 title\n"
 
 
 def test_an_old_anchor_keeps_its_slide_unless_the_release_uses_it_for_another():
@@ -81,15 +80,22 @@ def test_an_old_anchor_keeps_its_slide_unless_the_release_uses_it_for_another():
     )
 
 
-@pytest.mark.parametrize(
-    ("writer", "path_of"), [(story_archives, "archive_file"), (simulator_archives, "simulator_file")]
-)
-def test_an_archive_is_never_overwritten(writer, path_of: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_a_release_replaces_the_promises_of_the_previous_one(tmp_path: Path):
+    latest = tmp_path / RECORDS / "latest"
+    latest.mkdir(parents=True)
+    (latest / "commands.txt").write_text("run --old 0\n", "utf-8")
+    (latest / "withdrawn.txt").write_text("run --old\n", "utf-8")
+    replace_promises(tmp_path, {"commands.txt": "run --new 0\n"})
+    assert (latest / "commands.txt").read_text("utf-8") == "run --new 0\n"
+    assert "run --old" not in (latest / "withdrawn.txt").read_text("utf-8")
+
+
+def test_an_archive_is_never_overwritten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     archive = tmp_path / "archive"
     archive.write_bytes(b"released")
-    monkeypatch.setattr(writer, path_of, lambda release: archive)
+    monkeypatch.setattr(story_archives, "archive_file", lambda release: archive)
     with pytest.raises(FileExistsError):
-        writer.store("0.4.0", {})
+        story_archives.store("0.4.0", {})
     assert archive.read_bytes() == b"released"
 
 
@@ -147,16 +153,22 @@ def test_a_commit_of_the_current_version_is_accepted_by_any_name(repository: Pat
     [
         ("1234abcd", "", "no commit 1234abcd"),
         ("HEAD~1", "", "doesn't have the current version"),
-        ("HEAD", "tests/released/1.9.0/names.txt", "already been recorded"),
         ("HEAD", "notes.txt", "Commit or stash"),
     ],
 )
 def test_a_wrong_commit_or_working_tree_is_refused(repository: Path, commit: str, new_file: str, sentence: str):
     if new_file:
-        (repository / new_file).parent.mkdir(parents=True, exist_ok=True)
         (repository / new_file).touch()
     with pytest.raises(Refused, match=sentence):
         checked_release(repository, "1.9.0", commit, "1.10.0")
+
+
+@pytest.mark.long
+def test_a_release_is_not_recorded_twice(repository: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("tests.released.new_release.archive_file", lambda release: repository / f"{release}.json.gz")
+    (repository / "1.9.0.json.gz").touch()
+    with pytest.raises(Refused, match="already been recorded"):
+        checked_release(repository, "1.9.0", "HEAD", "1.10.0")
 
 
 @pytest.mark.long
