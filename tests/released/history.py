@@ -19,6 +19,7 @@ COMMITS = {
     "0.9.0": "d504f879",
     "0.10.0": "0a19dddbc",
     "0.11.0": "0f50ebe4f",
+    "0.12.0": "dd2fd0b10",
 }
 """The oldest release is first. `make release` adds an entry, and the tests of releases then include it."""
 

@@ -28,6 +28,7 @@ DIGESTS = {
     "0.9.0": "2264adcc08c0246d",
     "0.10.0": "942eb8fc77b2da8c",
     "0.11.0": "455bb92a3d208711",
+    "0.12.0": "a4e7b988af02bdad",
 }
 """Of what each release says about its stories. `make release` adds an entry. Never change one."""
 
