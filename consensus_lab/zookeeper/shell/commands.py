@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.decoding import decode
 from consensus_lab.zookeeper.client import (
     AddWatchMode,
     BadVersionError,
@@ -528,7 +529,7 @@ async def reconfig(context: Context, args: ParsedArguments) -> None:
 def servers_in(path: Path) -> str:
     """Return the lines of a dynamic configuration file, separated by commas. Raises BadInput."""
     try:
-        lines = path.read_text(encoding="utf-8-sig", errors="replace").splitlines()
+        lines = decode(path.read_bytes(), "replace").splitlines()  # Comments may have any bytes, as in zoo.cfg.
     except OSError as error:
         raise BadInput(f"{path}: {error.strerror}") from None
     lines = [line.strip() for line in lines]

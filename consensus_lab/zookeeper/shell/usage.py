@@ -7,14 +7,15 @@ help, its parser and the completion of its options are made from this line.
 from __future__ import annotations
 
 import codecs
+import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
-from contextlib import suppress
 from dataclasses import dataclass
 from itertools import chain
 from typing import BinaryIO
 
 from consensus_lab.language.bad_input import MOST_CITED, BadInput, cited
+from consensus_lab.language.decoding import line_of_error
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.wire.numbers import MAX_INT, MAX_LONG
 
@@ -164,24 +165,24 @@ CURLY_CLOSING = ("”", "\u2019", "“", "\uff02", "\uff07")
 """The quotes that word processors and input methods produce: double, single, German and full-width ones."""
 
 
-def script_lines(script: BinaryIO, encoding: str) -> Iterator[str]:
-    """Yield each line as it arrives. A script is in UTF-8, in UTF-16 as PowerShell saves it, or else in `encoding`."""
-    first_line = script.readline()
-    if first_line.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        # UTF-16 cannot be split into lines before it is decoded, so read all of it.
-        content = first_line + script.read()
-        yield from content.decode("utf-16", "replace").split("\n")
-        return
-    for number, line in enumerate(chain([first_line], script), 1):
-        yield _decode_line(line, number, encoding)
+def script_lines(script: BinaryIO) -> Iterator[str]:
+    """Yield each line of a script in UTF-8 or UTF-16. Raises BadInput for any other encoding.
 
-
-def _decode_line(line: bytes, number: int, fallback_encoding: str) -> str:
-    """Decode a script's line as UTF-8, or else in the fallback encoding. `number` is for the error message."""
-    for encoding in ("utf-8-sig", fallback_encoding):
-        with suppress(UnicodeDecodeError):
-            return line.decode(encoding)
-    raise BadInput(f"line {number} of the script is not UTF-8; save the file in that encoding")
+    This is `decoding.decode` for a stream: a program at the other end of a pipe may wait for the answer to each line.
+    """
+    beginning = script.readline()
+    lines_read = 0
+    unfinished_line = ""
+    try:
+        for text in codecs.iterdecode(chain([beginning], script), json.detect_encoding(beginning)):
+            *lines, unfinished_line = (unfinished_line + text).split("\n")
+            yield from lines
+            lines_read += len(lines)
+    except UnicodeDecodeError as error:
+        number = lines_read + line_of_error(error)
+        raise BadInput(f"line {number} of the script is not UTF-8; save the file in that encoding") from None
+    if unfinished_line:
+        yield unfinished_line
 
 
 def words_of(line: str) -> list[str]:

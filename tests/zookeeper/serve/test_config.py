@@ -69,7 +69,7 @@ def typed_config(folder: Path, line: str, encoding: str) -> Config:
     return read_config(path)
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "utf-16", "gbk"])
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-16"])
 class TestSignsOfWordProcessorsAndInputMethods:
     @pytest.mark.parametrize("line", ["dataDir=“/data”", "dataLogDir=‘log’", "dataDir ＝ /data", "dataDir=～/data"])
     def test_a_path_with_them_gets_a_remark(self, tmp_path: Path, line: str, encoding: str) -> None:
@@ -91,6 +91,43 @@ class TestSignsOfWordProcessorsAndInputMethods:
     def test_a_refused_value_is_quoted_as_typed(self, tmp_path: Path, line: str, message: str, encoding: str) -> None:
         with pytest.raises(BadInput, match=message):
             typed_config(tmp_path, line, encoding)
+
+
+def test_an_ignored_line_that_is_not_utf8_is_explained_without_its_value(tmp_path: Path) -> None:
+    (ignored,) = typed_config(tmp_path, "ssl.keyStore.password＝secret", "gbk").strangers
+    assert ignored.startswith(f"ssl.keyStore.password ({tmp_path / 'zoo.cfg'}, line 3; the line is not valid UTF-8")
+    assert "secret" not in ignored
+
+
+def test_a_refused_value_that_is_not_utf8_is_explained(tmp_path: Path) -> None:
+    with pytest.raises(BadInput, match=r"line 3: tickTime is .* save the file with the UTF-8 encoding"):
+        typed_config(tmp_path, "tickTime=“20”", "gbk")
+
+
+def test_a_comment_and_a_password_may_have_any_bytes_as_in_java(tmp_path: Path) -> None:
+    config = typed_config(tmp_path, "# für José\nssl.keyStore.password=grüß", "latin-1")
+    assert config.properties["zookeeper.ssl.keyStore.password"] == "grüß"
+
+
+@pytest.mark.parametrize("key", ["dataDir", "dataLogDir"])
+@pytest.mark.parametrize(
+    ("written", "encoding", "read_by_java"),
+    [("数据", "gbk", "Êý¾Ý"), ("josé", "cp1252", "josé"), (r"é\u00e9", "utf-8", "Ã©é")],
+)
+def test_a_folder_that_is_not_in_utf8_is_refused_unless_it_exists(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, key: str, written: str, encoding: str, read_by_java: str
+) -> None:
+    monkeypatch.chdir(tmp_path)
+    with pytest.raises(BadInput, match=f"line 3: {key} .* save the file with the UTF-8 encoding"):
+        typed_config(tmp_path, f"{key}={written}", encoding)
+    Path(read_by_java).mkdir()
+    settings = typed_config(tmp_path, f"{key}={written}", encoding).settings
+    assert Path(read_by_java) in (settings.data_dir, settings.data_log_dir)
+
+
+def test_a_new_folder_may_be_written_with_escapes(tmp_path: Path) -> None:
+    """That is how `zk ensemble` and the fixtures write the path of a user called José."""
+    assert config_of(tmp_path, r"dataDir=/jos\u00e9").settings.data_dir == Path("/josé")
 
 
 def test_every_setting_without_effect_is_named(tmp_path: Path) -> None:
@@ -282,8 +319,14 @@ def test_a_missing_file_is_reported(tmp_path: Path) -> None:
 
 
 def test_a_binary_file_is_reported(tmp_path: Path) -> None:
-    (tmp_path / "zoo.cfg").write_bytes("dataDir=/a\nclientPort=2181\n".encode("utf-16-be"))
+    (tmp_path / "zoo.cfg").write_bytes(b"PK\0\3\4")
     with pytest.raises(BadInput, match=r"zoo\.cfg, line 1: the configuration cannot be read: byte 0x00 is not text"):
+        read_config(tmp_path / "zoo.cfg")
+
+
+def test_a_file_in_utf16_that_is_cut_off_is_reported(tmp_path: Path) -> None:
+    (tmp_path / "zoo.cfg").write_bytes("dataDir=/a\nclientPort=2181".encode("utf-16")[:-1])
+    with pytest.raises(BadInput, match=r"zoo\.cfg: line 2 .* save the file with the UTF-8 encoding"):
         read_config(tmp_path / "zoo.cfg")
 
 

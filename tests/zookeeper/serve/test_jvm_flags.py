@@ -39,8 +39,8 @@ def test_java_env_is_read_as_assignments(tmp_path: Path, text: str) -> None:
 def test_java_env_may_be_in_utf_16(tmp_path: Path) -> None:
     (tmp_path / "java.env").write_text("JVMFLAGS=-Da=1\r\n", encoding="utf-16")
     assert jvm_flags({}, tmp_path / "zoo.cfg") == "-Da=1"
-    (tmp_path / "java.env").write_text("JVMFLAGS=-Da=1\r\n", encoding="utf-16-le")
-    with pytest.raises(BadInput, match=r"java\.env: .* not a UTF-8 text file"):
+    (tmp_path / "java.env").write_bytes("JVMFLAGS=-Da=1\r\n".encode("utf-16")[:-1])
+    with pytest.raises(BadInput, match=r"java\.env: line 2 .* save the file with the UTF-8 encoding"):
         jvm_flags({}, tmp_path / "zoo.cfg")
 
 

@@ -135,6 +135,13 @@ def test_a_jaas_file_is_read_as_editors_save_it(tmp_path: Path, encoding: str) -
     assert read_users(path, "Server") == {"josé": "geheim"}
 
 
+def test_a_jaas_file_in_another_encoding_is_refused_with_its_line(tmp_path: Path) -> None:
+    path = tmp_path / "jaas.conf"
+    path.write_text(f"Server {{\n  {MODULE} required\n  user_josé='geheim';\n}};\n", encoding="cp1252")
+    with pytest.raises(StoreError, match="line 3 is not valid UTF-8; save the file"):
+        read_users(path, "Server")
+
+
 def test_a_missing_section_is_reported_with_the_existing_ones(tmp_path: Path) -> None:
     (tmp_path / "jaas.conf").write_text(JAAS)
     with pytest.raises(StoreError, match="there is no section Main; the sections are: Server, Client"):

@@ -86,6 +86,13 @@ def test_a_store_in_pem_may_be_in_utf_16(tmp_path: Path) -> None:
     assert context_of(tmp_path, f"ssl.keyStore.location={tmp_path / 'a.pem'}")
 
 
+def test_a_password_file_in_another_encoding_is_refused_with_its_line(tmp_path: Path) -> None:
+    (tmp_path / "password").write_text("grüß", encoding="cp1252")
+    lines = (f"ssl.keyStore.location={STORES / 'key.jks'}", f"ssl.keyStore.passwordPath={tmp_path / 'password'}")
+    with pytest.raises(StoreError, match="line 1 is not valid UTF-8; save the file"):
+        context_of(tmp_path, *lines)
+
+
 @pytest.mark.parametrize(("end", "works"), [("\n", True), ("\r\n", True), ("", True), (" \n", False), ("\n\n", False)])
 def test_one_line_end_behind_a_password_is_no_part_of_it(tmp_path: Path, end: str, works: bool) -> None:
     (tmp_path / "password").write_text(f"changeit{end}", newline="")

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import (
+    NOT_UTF8_HINT,
     QUOTATION_MARKS,
     Property,
     as_typed,
@@ -229,8 +230,11 @@ class _ConfigBuilder:
 
 def _describe_unknown(line: Property) -> str:
     """Describe a line with an unknown key, such as "tickTme (zoo.cfg, line 3; did you mean tickTime?)"."""
-    typed = as_typed(line.key)
     # Java doesn't split a line at a full-width sign, so the key then includes the value, which may be a password.
+    if line.is_garbled and not line.key.isascii():
+        before_any_sign = re.split(r"[^\0-\x7f]", line.key)[0]
+        return f"{before_any_sign} ({line.where}{NOT_UTF8_HINT})"
+    typed = as_typed(line.key)
     key = re.split("[＝：]", typed)[0]
     hint = wide_sign_hint(typed) or spelling_hint(key)
     return f"{key} ({line.where}{hint})"

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.zookeeper.serve.configuration.properties import decode_text
+from consensus_lab.zookeeper.serve.configuration.properties import decode_keeping_bytes
 
 APACHE_FILES = ("zookeeper-env.sh", "java.env")
 FLAG_VARIABLES = ("SERVER_JVMFLAGS", "JVMFLAGS")
@@ -57,7 +57,7 @@ def jvm_flags(environment: Mapping[str, str], config: Path | None) -> str:
 def read_assignments(path: Path, variables: dict[str, str]) -> None:
     """Apply the assignments of a shell script to `variables`. The file may be missing. Raises BadInput."""
     try:
-        text = decode_text(path.read_bytes(), errors="surrogateescape")
+        text = decode_keeping_bytes(path.read_bytes(), path)
     except (FileNotFoundError, NotADirectoryError):
         return
     except OSError as error:

@@ -6,7 +6,6 @@ single backslashes is taken literally. Java would read them as escapes, and put 
 
 from __future__ import annotations
 
-import codecs
 import re
 import shlex
 from collections.abc import Iterator
@@ -14,13 +13,12 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.legacy_encodings import guess_text
+from consensus_lab.language.decoding import NOT_UNICODE, decode, line_of_error
 from consensus_lab.language.typed_text import WIDE
 from consensus_lab.net.platforms import WINDOWS
 
 BLANKS = " \t\f"
 ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
-UTF16_BOMS = (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)
 QUOTATION_MARKS = "\"'“”„‘’«»＂＇"
 """The straight quotation marks, and those that word processors and Chinese input methods write instead."""
 CONTROL_CHARACTER = re.compile(r"[\0-\x08\x0b\x0e-\x1f\x7f]")
@@ -32,6 +30,11 @@ OUTER_BLANKS = re.compile(r"^(?:[\0- ]|Â\xa0)+|(?:[\0- ]|Â\xa0)+$")
 WINDOWS_PATH = re.compile(r"[\w.]+\s*=\s*(?:[A-Za-z]:|\.\.?)\\(?!\\|u005[cC])")
 """A line whose value begins with a drive or with dots, followed by a backslash that is not escaped."""
 
+NOT_UTF8_HINT = (
+    "; the line is not valid UTF-8, so save the file with the UTF-8 encoding, or write everything but ASCII as \\uXXXX"
+)
+"""The end of a message about a garbled property."""
+
 ESCAPE_SEQUENCE = re.compile(r"\\(u[0-9a-fA-F]{4}|.|$)")
 
 
@@ -42,12 +45,14 @@ class Property:
     key: str
     value: str
     where: str
+    is_garbled: bool = False
+    """Whether its line has bytes that are not UTF-8. We then can't know which letters its author meant."""
 
 
 def read_properties(path: Path) -> list[Property]:
     """Read the properties of a file (ISO 8859-1, as Java does). Raises BadInput if it cannot be read."""
     try:
-        text = decoded(path.read_bytes())
+        text = decoded(path.read_bytes(), path)
     except OSError as error:
         raise BadInput(f"{path}: the configuration cannot be read: {error.strerror}") from error
     control_character = CONTROL_CHARACTER.search(text)
@@ -58,26 +63,34 @@ def read_properties(path: Path) -> list[Property]:
     return parse_properties(text, str(path))
 
 
-def decoded(data: bytes) -> str:
-    """Decode a properties file as ISO 8859-1, as Java does, without the byte-order mark that some editors add."""
-    if data.startswith(UTF16_BOMS):
-        # Convert the file to UTF-8 first, so that the rest of this module sees the same text as for a file in UTF-8.
-        in_utf8 = data.decode("utf-16", "replace").encode("utf-8")
-        return in_utf8.decode("latin-1")
-    return data.removeprefix(codecs.BOM_UTF8).decode("latin-1")
+def decoded(data: bytes, path: Path) -> str:
+    """Decode a properties file as ISO 8859-1, as Java does. Raises BadInput.
+
+    A file in UTF-16, or with a byte order mark, gives the same text as one in plain UTF-8.
+    """
+    return decode_keeping_bytes(data, path).encode("utf-8", "surrogateescape").decode("latin-1")
+
+
+def decode_keeping_bytes(data: bytes, path: Path) -> str:
+    """Decode a file whose format allows any bytes. Those that are not UTF-8 become surrogates. Raises BadInput."""
+    try:
+        return decode(data, "surrogateescape")
+    except UnicodeDecodeError as error:  # Surrogates can't stand for all the bytes of damaged UTF-16.
+        raise BadInput(NOT_UNICODE.format(path=path, line=line_of_error(error))) from None
+
+
+def is_utf8(text: str) -> bool:
+    """Return whether a text is UTF-8 that was read as ISO 8859-1."""
+    try:
+        text.encode("latin-1").decode("utf-8")
+    except UnicodeError:
+        return False
+    return True
 
 
 def as_typed(text: str) -> str:
-    """Return a key or a value as its author saw it in an editor, for a message. Most editors save UTF-8."""
-    try:
-        data = text.encode("latin-1")
-    except UnicodeEncodeError:  # it comes from a flag or from an escape, so it was never read as ISO 8859-1
-        return text
-    try:
-        return data.decode("utf-8")
-    except UnicodeDecodeError:
-        guess = guess_text(data)
-        return guess.text if guess else text
+    """Return a key or a value as an editor shows it in UTF-8, for a message."""
+    return text.encode("latin-1").decode("utf-8") if is_utf8(text) else text
 
 
 def wide_sign_hint(typed: str) -> str:
@@ -86,13 +99,6 @@ def wide_sign_hint(typed: str) -> str:
         if ord(character) in WIDE:
             return f"; write {WIDE[ord(character)]} instead of the full-width {character}"
     return ""
-
-
-def decode_text(data: bytes, errors: str = "replace") -> str:
-    """Decode a short text as UTF-8, or as UTF-16 if it begins with that byte-order mark, as Windows writes it."""
-    if data.startswith(UTF16_BOMS):
-        return data.decode("utf-16", errors)
-    return data.decode("utf-8-sig", errors)
 
 
 def parse_properties(text: str, name: str) -> list[Property]:
@@ -140,7 +146,8 @@ def split_line(line: str, where: str) -> Property:
     # Apache trims the key and the value when it reads the file (QuorumPeerConfig.parseProperties).
     key = trimmed(unescape(raw_key, where))
     value = trimmed(unescape(raw_value, where))
-    return Property(key, value, where)
+    is_garbled = not trimmed(line).isascii() and not is_utf8(f"{key}={value}")
+    return Property(key, value, where, is_garbled)
 
 
 def trimmed(text: str) -> str:

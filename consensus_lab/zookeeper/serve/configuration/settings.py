@@ -22,9 +22,11 @@ from typing import Any, NamedTuple
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import (
+    NOT_UTF8_HINT,
     QUOTATION_MARKS,
     Property,
     as_typed,
+    is_utf8,
     trimmed,
     wide_sign_hint,
 )
@@ -165,12 +167,9 @@ def folder(text: str) -> Path:
     if not text or "\0" in text:
         raise ValueError
     java_path = Path(os.fsdecode(text.encode("utf-8", "surrogatepass")))  # the same file name in every locale
-    try:
-        original_bytes = text.encode("latin-1")
-        original_bytes.decode("utf-8")
-    except UnicodeError:  # the path was not typed in UTF-8, so Java's reading is the only one
+    if not is_utf8(text):  # Java's reading is the only one
         return java_path
-    typed_path = Path(os.fsdecode(original_bytes))
+    typed_path = Path(os.fsdecode(text.encode("latin-1")))
     if java_path.exists() and not typed_path.exists():
         return java_path
     return typed_path
@@ -525,13 +524,19 @@ QUORUM_KEYS: dict[str, ValueKind] = {
 def parse_value(item: Property, kind: ValueKind) -> Any:
     """Parse the value of a property. Raises BadInput, with the property's place, if the value is not of this kind."""
     try:
-        return kind.read(item.value)
+        value = kind.read(item.value)
     except ValueError:
         typed = as_typed(item.value)
-        if typed.startswith(tuple(QUOTATION_MARKS)):
+        if item.is_garbled:
+            hint = NOT_UTF8_HINT
+        elif typed.startswith(tuple(QUOTATION_MARKS)):
             hint = "; write it without quotation marks"
         elif "#" in typed:
             hint = "; write comments on their own lines"
         else:
             hint = wide_sign_hint(typed)
         raise BadInput(f"{item.where}: {item.key} is {typed!r}; allowed: {kind.allowed}{hint}") from None
+    # The server would create this folder and start empty, while the user's data is in the folder that was meant.
+    if kind is FOLDER and item.is_garbled and not os.path.exists(value):
+        raise BadInput(f"{item.where}: {item.key} names no existing folder{NOT_UTF8_HINT}")
+    return value

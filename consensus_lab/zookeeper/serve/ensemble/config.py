@@ -14,9 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.decoding import decode
 from consensus_lab.zookeeper.core.data_node import MAX_EXTENDED_SERVER_ID
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership
-from consensus_lab.zookeeper.serve.configuration.properties import Property, decode_text, read_properties
+from consensus_lab.zookeeper.serve.configuration.properties import Property, read_properties
 from consensus_lab.zookeeper.serve.configuration.settings import (
     QUORUM_KEYS,
     QuorumSettings,
@@ -143,7 +144,7 @@ def read_myid(path: Path, membership: Membership, extended: bool) -> int:
     """
     known_servers = ", ".join(map(str, sorted(membership.members)))
     try:
-        text = decode_text(path.read_bytes()).strip()
+        text = decode(path.read_bytes(), "replace").strip()
     except OSError as error:
         raise BadInput(
             f"{path}: this server's number cannot be read: {error.strerror}; write this server's number into that "

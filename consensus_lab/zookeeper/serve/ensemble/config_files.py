@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from io import StringIO
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
@@ -89,7 +90,7 @@ class ConfigFiles:
         A dynamic file has the server.N lines of one version of the configuration.
         """
         old_bytes = self._path.read_bytes()
-        old_text = decoded(old_bytes)
+        old_text = decoded(old_bytes, self._path)
         if "dynamicConfigFile" not in old_text:
             backup = self._path.with_name(f"{self._path.name}.bak")
             write_whole(backup, old_bytes.decode("latin-1"))  # Latin-1 preserves every byte
@@ -105,8 +106,8 @@ class ConfigFiles:
         If so, its zoo.cfg refers to a file with a version in its name, such as zoo.cfg.dynamic.100000000.
         """
         try:
-            text = decoded(self._path.read_bytes())
-        except OSError:
+            text = decoded(self._path.read_bytes(), self._path)
+        except (OSError, BadInput):
             return False
         return VERSIONED.search(text) is not None
 
@@ -146,7 +147,8 @@ def with_dynamic_file(text: str, dynamic: Path, *, without_clients: bool) -> str
 def logical_lines(text: str) -> Iterator[str]:
     """Yield the lines of a properties file, each joined with its continuation lines."""
     logical_line = ""
-    for line in text.splitlines(keepends=True):
+    # `str.splitlines` would also split at the byte 0x85, which is part of many letters in UTF-8.
+    for line in StringIO(text, newline=""):
         logical_line += line
         is_comment = logical_line.lstrip(BLANKS).startswith(("#", "!"))  # a comment is never continued
         if is_comment or not ends_in_continuation(line.rstrip("\r\n")):

@@ -7,7 +7,6 @@ contain PKCS12, because today's keytool writes PKCS12 whatever the file's name i
 from __future__ import annotations
 
 import ssl
-from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext
 from dataclasses import dataclass
@@ -18,7 +17,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
-from consensus_lab.zookeeper.serve.configuration.properties import decode_text
+from consensus_lab.language.decoding import decode
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
 
 # -- JKS ---------------------------------------------------------------------------------------------------------------
@@ -221,11 +220,10 @@ class Store:
         return FORMATS[name]
 
     def _pem_file(self) -> AbstractContextManager[Path]:
-        """Provide the file, or a copy in UTF-8 if it is in UTF-16, as Windows' shell writes it."""
+        """Provide the file, or a copy if it is not in plain UTF-8. Windows' shell writes UTF-16, for example."""
         data = self.path.read_bytes()
-        if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)):
-            return _temporary_file(decode_text(data).encode())
-        return nullcontext(self.path)
+        in_utf8 = decode(data, "replace").encode()  # Only the comments of a PEM file can have other than ASCII.
+        return nullcontext(self.path) if in_utf8 == data else _temporary_file(in_utf8)
 
     def _contents(self) -> Contents:
         """Read a binary store. One that is called JKS may really be PKCS12, so its first bytes decide."""
@@ -255,15 +253,15 @@ class Store:
         if self._format() != "PEM":
             return "it is a PEM file; set its type to PEM" if b"-----BEGIN" in data else None
 
-        text = data.replace(b"\0", b"")  # without its zero bytes, ASCII in UTF-16 is plain ASCII
-        if b"BEGIN" not in text:
+        text = decode(data, "replace")
+        if "BEGIN" not in text:
             for actual_format, first_bytes in FIRST_BYTES.items():
                 if data.startswith(first_bytes):
                     return f"it is a {actual_format} store; set its type to {actual_format}"
             return "it is not a PEM file: no line has BEGIN"
-        if needs_key and b"PRIVATE KEY-----" not in text:
+        if needs_key and "PRIVATE KEY-----" not in text:
             return "it has no private key"
-        if b"BEGIN CERTIFICATE" not in text:
+        if "BEGIN CERTIFICATE" not in text:
             return "it has no certificate"
         return "the password is wrong, or the file is damaged"
 

@@ -14,7 +14,8 @@ from pathlib import Path
 from secrets import token_hex
 from typing import NamedTuple
 
-from consensus_lab.zookeeper.serve.configuration.properties import decode_text
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.decoding import decode_file
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
 from consensus_lab.zookeeper.wire.digest_md5 import REALM, SaslError, directives, response
 
@@ -137,11 +138,11 @@ def read_section(path: Path, section: str) -> dict[str, str]:
 def read_sections(path: Path) -> dict[str, Section]:
     """Return all sections. Raises StoreError if the file cannot be read."""
     try:
-        text = decode_text(path.read_bytes(), "strict")
+        text = decode_file(path.read_bytes(), path)
     except OSError as error:
         raise StoreError(f"{path}: the jaas file cannot be read: {error.strerror}") from error
-    except UnicodeDecodeError as error:
-        raise StoreError(f"{path}: the jaas file cannot be read: it is not a text file") from error
+    except BadInput as error:
+        raise StoreError(str(error)) from error
     return parse_sections(text, str(path))
 
 

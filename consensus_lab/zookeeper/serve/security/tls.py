@@ -17,8 +17,9 @@ from pathlib import Path
 from typing import Any
 from weakref import WeakSet
 
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.decoding import decode_file
 from consensus_lab.zookeeper.serve.configuration.config import Config
-from consensus_lab.zookeeper.serve.configuration.properties import decode_text
 from consensus_lab.zookeeper.serve.configuration.settings import Settings, TlsSettings, listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError, StoreError
 from consensus_lab.zookeeper.serve.log import LOG
@@ -109,10 +110,12 @@ def _password(config: Config, store_key: str, password: str, password_file: Path
     """Return a store's password: the contents of its password file if it has one, or else the configured password."""
     if password_file is None:
         return password
+    place = config.place(f"zookeeper.{store_key}.passwordPath")
     try:
-        text = decode_text(password_file.read_bytes())
+        text = decode_file(password_file.read_bytes(), password_file)
+    except BadInput as error:
+        raise StoreError(f"{place}{error}") from error
     except OSError as error:
-        place = config.place(f"zookeeper.{store_key}.passwordPath")
         raise StoreError(f"{place}{password_file}: the password cannot be read: {error.strerror}") from error
     return text.removesuffix("\n").removesuffix("\r")  # an editor ends the line, but that is no part of the password
 

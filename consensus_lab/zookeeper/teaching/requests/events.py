@@ -20,6 +20,7 @@ import time
 from collections import deque
 from collections.abc import Iterable
 from contextlib import suppress
+from io import BytesIO
 from pathlib import Path
 from textwrap import dedent
 from tokenize import TokenError
@@ -47,7 +48,6 @@ WAYS = ("alone", "zab", "log")
 """How a server makes a write durable: on its own disk, by ZAB, or by the replicated log of --log."""
 EVENT_BEGINNING = b'{"kind":'
 COMPACT_JSON = json.JSONEncoder(separators=(",", ":"))
-BYTE_ORDER_MARK = b"\xef\xbb\xbf"  # an editor on Windows may put it before the first line
 
 Facts = dict[str, object]
 """Some fields of an `Event`, by their names."""
@@ -243,7 +243,8 @@ class Parser:
 
     def read_on(self, data: bytes, name: str) -> Recorded:
         """Parse the new lines in the whole contents of a file. Raises BadInput if it is another kind of file."""
-        if not data.startswith((BEGINNING, BYTE_ORDER_MARK + BEGINNING)):
+        first_line = BytesIO(data).readline()
+        if BEGINNING not in first_line:
             raise BadInput(tr("{path} is not a recording of requests: name another file", path=name))
         end = data.rfind(b"\n") + 1  # What follows is still being written.
         new_data = data[self._size : end]

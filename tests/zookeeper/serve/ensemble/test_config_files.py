@@ -58,6 +58,16 @@ def test_a_configuration_may_be_saved_in_any_way_and_lie_anywhere(tmp_path: Path
     assert config.ensemble.membership.voters == (2, 3)
 
 
+def test_no_letter_is_taken_for_the_end_of_a_line(tmp_path: Path) -> None:
+    """In UTF-8, both of these letters have the byte 0x85, which is a line end for `str.splitlines`."""
+    path = prepared(tmp_path)
+    line = "dataLogDir=/Åsa/全部\n".encode()
+    path.write_bytes(line + path.read_bytes())
+    ConfigFiles(path, 2).activate(read_membership([*SERVERS, ("version", "20000001f")]))
+    assert path.read_bytes().startswith(line)
+    assert read_config(path).settings.data_log_dir == Path("/Åsa/全部")
+
+
 def test_a_server_that_was_removed_starts_again_with_its_own_line(tmp_path: Path) -> None:
     """As Apache's does."""
     path = prepared(tmp_path)
