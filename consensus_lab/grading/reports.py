@@ -1,7 +1,6 @@
 """The report of a grading, and the formats in which other programs read it.
 
-`own` is our JSON format, which has everything. The other formats are for Gradescope, for build servers (JUnit XML) and
-for GitHub Classroom.
+`own` is our JSON format, which has everything. The other formats are for Gradescope and build servers (JUnit XML).
 """
 
 from __future__ import annotations
@@ -551,56 +550,13 @@ def _json(value: Mapping[str, Any]) -> str:
     return json.dumps(value, indent=1, ensure_ascii=False) + "\n"
 
 
-CLASSROOM_BYTES = 96_000
-"""GitHub's reporter gets the result as base64 in one environment variable, which Linux limits to 128 KiB."""
-
-
-def classroom(report: Report) -> str:
-    """The report for the reporter of GitHub Classroom, before it is encoded. Long messages are cut until it fits."""
-    message_limit = max((len(result.message) for result in report.results), default=0)
-    text = _classroom(report, message_limit)
-    while len(text.encode(errors="replace")) > CLASSROOM_BYTES and message_limit > 0:
-        message_limit = message_limit * 3 // 4
-        text = _classroom(report, message_limit)
-    return text
-
-
-def _classroom(report: Report, message_limit: int) -> str:
-    """The report for GitHub Classroom, with at most `message_limit` characters of each message."""
-    tests = []
-    for result in report.results:
-        message = result.failure.without_answer().message
-        if len(message) > message_limit:
-            message = message[:message_limit] + "…"
-        test = {
-            "name": f"{result.number} {result.title} {result.name}",
-            "status": _classroom_status(result.status),
-            "score": result.earned,
-            "message": message,
-            "line_no": result.line,
-        }
-        tests.append(test)
-    status = _classroom_status(report.status)
-    return _json({"version": 1, "status": status, "max_score": report.max_score, "tests": tests})
-
-
-def _classroom_status(status: str) -> str:
-    """Map the status of a test or of a report to one of the three that GitHub Classroom knows."""
-    if status == "pass":
-        return "pass"
-    if status in ("error", "unjudged"):
-        return "error"
-    return "fail"
-
-
-STRICT = frozenset({"gradescope", "junit", "classroom"})
+STRICT = frozenset({"gradescope", "junit"})
 """The formats from which other programs take official marks. By default they are written from `Report.strict`."""
 
 FORMATS: dict[str, Callable[[Report], str]] = {
     "own": own,
     "gradescope": gradescope,
     "junit": junit,
-    "classroom": classroom,
 }
 
 

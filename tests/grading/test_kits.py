@@ -1,6 +1,5 @@
 """Kits for teachers, tried as Gradescope and GitHub try them: by their public formats."""
 
-import base64
 import io
 import json
 import os
@@ -21,7 +20,6 @@ from consensus_lab.classroom.autograder import answers_for, results
 from consensus_lab.cli import main
 from consensus_lab.grading.authoring import kits
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
-from consensus_lab.grading.reports import Report, Result, classroom
 from consensus_lab.work.reader import opened
 
 LESSON = find_lesson("00")
@@ -113,16 +111,6 @@ def test_the_package_for_students_has_every_lesson_and_no_solution(tmp_path: Pat
         names = [Path(name).name for name in files.namelist() if "/_lessons/" in name]
     assert names.count("exercise.py") == len(lessons())
     assert [name for name in names if name.startswith(("solution", "wrong_answers", "equivalent"))] == []
-
-
-@pytest.mark.parametrize("letter", ["a", "错", "\x07"])
-def test_the_result_for_github_fits_into_an_environment_variable(letter: str):
-    message = f"The rule fails.\n{letter * 5000}"
-    failed = Result("t", "it holds", "1.1", "Peer", "Why?", 1, 0, "", False, "fail", message, 0, "test.py", 1)
-    text = classroom(Report("05_election", "exercise.py", (failed,) * 60))
-    subprocess.run([sys.executable, "-c", ""], env={"LESSON_RESULTS": base64.b64encode(text.encode())}, check=True)
-    assert [test["message"][:15] for test in json.loads(text)["tests"]] == ["The rule fails."] * 60
-    assert json.loads(classroom(Report("05_election", "exercise.py", (failed,))))["tests"][0]["message"] == message
 
 
 @pytest.mark.soak_only(ci_runs="test_the_github_kit_has_a_workflow_that_grades_each_push")

@@ -168,7 +168,7 @@ def test_students_names_stay_text_in_the_reports_of_a_class() -> None:
 def test_a_students_exception_stays_text_in_every_report_of_a_grade() -> None:
     raised = HOSTILE + "]]><b>\udce9"
     Path("exercise.py").write_text(f"{find_lesson('00').read('exercise.py')}\nraise ValueError({raised!a})\n", "utf-8")
-    forms = ("own", "gradescope", "classroom", "junit")
+    forms = ("own", "gradescope", "junit")
     shown = output_of(f"grade exercise.py {' '.join(f'--report {form} {form}' for form in forms)}", "", "", (1, 2))
     written = {form: Path(form).read_text("utf-8") for form in forms}
     assert "mark" in shown
