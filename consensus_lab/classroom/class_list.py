@@ -148,13 +148,15 @@ class Student:
 # -- reading the file --------------------------------------------------------------------------------------------------
 
 
-def read_class_list(path: Path, tell: Callable[[str], object] = lambda sentence: None) -> list[Student]:
+def read_class_list(
+    path: Path, tell: Callable[[str], object] = lambda sentence: None, encoding: str = ""
+) -> list[Student]:
     """Return the students in the order of the file. Raises BadInput.
 
     `tell` is called with a sentence for each row such as "Total" that is left out, and for each guess about the file.
     """
     notes: list[str] = []  # They are told only if the list is accepted.
-    headings, *rows = read_table(path, notes.append)
+    headings, *rows = read_table(path, notes.append, encoding)
     worksheet = Worksheet.of(headings, rows)  # None unless the file is Moodle's grading worksheet
     candidates: list[Student] = []
     listed_rows: list[ListedRow] = []

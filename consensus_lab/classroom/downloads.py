@@ -15,6 +15,7 @@ import zipfile
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
+from functools import partial
 from itertools import count
 from pathlib import Path
 
@@ -91,13 +92,14 @@ class Downloads:
                 self._copy_sorted(path, target)
             elif _is_zip_of_a_class(path):
                 allowance = Allowance(MOST_OF_A_CLASS, MOST_OF_A_CLASS, MOST_FILES_OF_A_CLASS, MOST_OF_A_CLASS)
-                unzip(path, target, allowance, lambda parts: self._sorted_path(parts, path, target), self.damaged)
+                sort = partial(self._sorted_path, download=path, target=target)
+                unzip(path, target, allowance, sort, self.damaged, is_of_class=True)
             else:
                 return path
         except UnicodeEncodeError:
             raise BadInput(tr("this locale cannot encode the names in {path}: set PYTHONUTF8=1", path=path)) from None
         except ZIP_ERRORS as error:
-            raise BadInput(f"cannot read {path}: {error}") from None
+            raise BadInput(tr("cannot read {path}: {cause}", path=path, cause=error)) from None
         target.mkdir(parents=True, exist_ok=True)
         self.origins[target] = path
         return target

@@ -56,9 +56,9 @@ class Gradebook:
     participants: dict[str, Participant] = field(default_factory=dict)  # only for Moodle, by account
 
     @classmethod
-    def of(cls, path: Path, assignment: str = "") -> Gradebook:
+    def of(cls, path: Path, assignment: str = "", encoding: str = "") -> Gradebook:
         """Read Moodle's grading worksheet or Canvas's gradebook as a form to fill in. Raises BadInput."""
-        headings, *rows = read_table(path)
+        headings, *rows = read_table(path, encoding=encoding)
         worksheet = Worksheet.of(headings, rows)
         if worksheet:
             return cls._of_moodle(path, worksheet)

@@ -5,11 +5,11 @@ Where a file can be read in more than one way, we either tell the teacher how we
 
 from __future__ import annotations
 
+import codecs
 import csv
 import io
 import re
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
@@ -19,9 +19,9 @@ from consensus_lab.classroom.headings import fields_in, fields_of, without_synon
 from consensus_lab.classroom.summary_rows import is_remark
 from consensus_lab.classroom.worksheet import Worksheet
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.legacy_encodings import guess_text
+from consensus_lab.language.decoding import decode, encoding_of, line_of_error
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import decoded, read_whole
+from consensus_lab.scenarios.user_files import cleaned, read_whole
 
 Rows = list[list[str]]
 
@@ -38,10 +38,13 @@ MAX_WORDS_OF_HEADING = 3
 MAX_HEADINGS_LENGTH = 500
 ID_OR_EMAIL = re.compile(r"[\d@]")
 
-UNKNOWN_ENCODING = '{path} is a workbook, or text in an unknown encoding: save it as "CSV UTF-8"'
-GUESSED_ENCODING = (
-    '{path} is not in UTF-8, so it was read as {encoding}. If "{example}" looks wrong, save it as "CSV UTF-8".'
+NO_TEXT = '{path} is a workbook, or another file that is not text: save it as "CSV UTF-8"'
+NOT_UTF8 = (
+    'cannot read {path}: line {line} is not valid UTF-8. Save it as "CSV UTF-8", or name its encoding, as in '
+    "--encoding gbk"
 )
+NOT_AS_NAMED = 'cannot read {path}: line {line} is not valid {encoding}. Save it as "CSV UTF-8", or correct --encoding'
+SEEMS_UTF8 = '{path} seems to be in UTF-8, and not in {encoding}. Leave out --encoding, or save it as "CSV UTF-8"'
 NO_HEADING = '{path} has no column heading such as Name, so each line was read as one name, beginning with "{name}".'
 NEEDS_HEADINGS = (
     '{path} needs a column heading such as Name, because the row "{row}" could be one name or several columns. Add a '
@@ -56,12 +59,12 @@ JOINED_NAME = 'In {path}, names such as "{name}" were read as a last name follow
 EXTRA_CELLS = 'In {path}, cells without a heading were ignored, such as "{cell}" in the row "{row}".'
 
 
-def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None) -> Rows:
+def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None, encoding: str = "") -> Rows:
     """Return the row of headings and the rows below it, without any repetition of the headings. Raises BadInput.
 
-    `tell` is called with a sentence for each guess that the teacher should check.
+    `tell` is called with a sentence for each guess that the teacher should check. `encoding` is that of --encoding.
     """
-    text = _read_text(path, tell)
+    text = _read_text(path, encoding)
     readings = list(_readings(text))
     for headings, *rows in readings:
         if Worksheet.of(headings, rows):  # Moodle has written it, so there is nothing to repair.
@@ -87,22 +90,21 @@ def read_table(path: Path, tell: Callable[[str], object] = lambda sentence: None
     return [["name"], *([line] for line in lines)]
 
 
-def _read_text(path: Path, tell: Callable[[str], object]) -> str:
-    """Read a class list in whatever encoding it has. Raises BadInput."""
+def _read_text(path: Path, encoding: str) -> str:
+    """Read a class list in UTF-8 or UTF-16, or in the `encoding` that the teacher has named. Raises BadInput."""
     data = read_whole(path, MAX_FILE_BYTES)
-    with suppress(UnicodeDecodeError):
-        text = decoded(data)
-        if "\0" not in text:
-            return text
-    guess = guess_text(data)
-    if guess is None:
-        raise BadInput(tr(UNKNOWN_ENCODING, path=path))
-    text = decoded(guess.text.encode())  # so that it is cleaned up like a text in UTF-8
-    cells = re.split(f'[{SEPARATORS}"\n]', text)
-    examples = [cell.strip() for cell in cells if not cell.isascii()]
-    if examples:  # The last one is most likely a name, because the first ones are headings.
-        tell(tr(GUESSED_ENCODING, path=path, encoding=guess.encoding, example=examples[-1][:MAX_QUOTED_LENGTH]))
-    return text
+    if encoding_of(data) != "utf-8" or (encoding and codecs.lookup(encoding).name.startswith("utf-8")):
+        encoding = ""  # A byte order mark overrules the option, so a command still works after "Save as CSV UTF-8".
+    if "\0" in data.decode(encoding or encoding_of(data), "replace"):
+        raise BadInput(tr(NO_TEXT, path=path))
+    # Most texts in UTF-8 are valid in an older encoding too, where all their names would be garbled.
+    if encoding and not data.isascii() and decode(data, "ignore").encode() == data:
+        raise BadInput(tr(SEEMS_UTF8, path=path, encoding=encoding))
+    try:
+        return cleaned(data.decode(encoding) if encoding else decode(data))
+    except UnicodeDecodeError as error:
+        sentence = NOT_AS_NAMED if encoding else NOT_UTF8
+        raise BadInput(tr(sentence, path=path, line=line_of_error(error), encoding=encoding)) from None
 
 
 def _readings(text: str) -> Iterator[Rows]:

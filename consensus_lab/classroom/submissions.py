@@ -18,7 +18,7 @@ from consensus_lab.classroom.class_list import Student, candidates_for, owners_o
 from consensus_lab.classroom.downloads import Downloads
 from consensus_lab.classroom.ownership import Collector, Submission
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.scenarios.user_files import portable_text
 from consensus_lab.work.answers import Answers, Work, is_named_exercise
 
 NO_SUBMISSION = (
@@ -80,7 +80,7 @@ class Submissions:
         if isinstance(answers, Unreadable):
             return row | {"unreadable": self.shown(answers.reason)}
         try:
-            row |= {"text": read_text(answers.file, "replace"), "timestamp": answers.timestamp}
+            row |= {"text": portable_text(answers.file), "timestamp": answers.timestamp}
         except (BadInput, OSError) as error:
             return row | {"unreadable": self.shown(str(error))}
         row["lesson"] = answers.lesson

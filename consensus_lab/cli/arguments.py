@@ -2,25 +2,42 @@
 
 from __future__ import annotations
 
+import codecs
 import math
 import os
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import click
 from click.shell_completion import CompletionItem
 
-from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.escaping import escaped
+from consensus_lab.language.bad_input import BadInput, cited
+from consensus_lab.language.escaping import escaped, one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import newer, version_in
 from consensus_lab.scenarios.user_files import MOST_DIGITS, decoded
 
 if TYPE_CHECKING:
+    from consensus_lab.classroom.class_list import Student
     from consensus_lab.work.assignments import Assignment
 
 Function = TypeVar("Function", bound=Callable[..., Any])
+
+
+class EncodingName(click.types.StringParamType):
+    """The name of an encoding in which a program may have saved a text."""
+
+    FOR_OTHER_USES = ("idna", "punycode", "unicode-escape", "raw-unicode-escape", "utf-7")
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        with suppress(LookupError, ValueError):
+            "a".encode(value)  # This refuses a codec such as base64, which is not for texts.
+            if codecs.lookup(value).name not in self.FOR_OTHER_USES:
+                return str(value)
+        sentence = "{name} is not the name of a text encoding, such as gbk, big5 or cp1252"
+        raise click.BadParameter(tr(sentence, name=cited(str(value))), ctx, param)
 
 
 class UsualName(click.types.StringParamType):
@@ -138,6 +155,12 @@ target_with_cast = together(click.argument("target", type=TARGET), cast_option)
 hidden_tests_option = click.option(
     "--tests", type=EXISTING_FILE, metavar="FILE", help="A file of hidden tests, which also count toward the grade."
 )
+encoding_option = click.option(
+    "--encoding",
+    type=EncodingName(),
+    metavar="NAME",
+    help="The encoding of the class list, such as gbk (default: UTF-8).",
+)
 assignment_options = together(
     click.option(
         "--path",
@@ -171,6 +194,17 @@ def assignment_from(whole_path: bool, units: Sequence[str], hidden_tests: Path |
     if not all(name.strip() for name in names):
         raise BadInput(tr("separate the units with commas but no spaces, as in --unit paxos,zab"))
     return Assignment.of(names, with_path=whole_path)
+
+
+def students_from(class_list: Path | None, encoding: str | None) -> list[Student]:
+    """The students that --class and --encoding name, or none. Notes on the list are printed. Raises BadInput."""
+    if class_list is None:
+        if encoding:
+            raise BadInput(tr("--encoding applies only to the class list, so it needs --class"))
+        return []
+    from consensus_lab.classroom.class_list import read_class_list  # Most commands need no class list.
+
+    return read_class_list(class_list, lambda note: click.echo(one_line(note), err=True), encoding or "")
 
 
 def refuse_unwritable(path: Path) -> None:

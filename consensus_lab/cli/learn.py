@@ -29,6 +29,7 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.lessons import Lesson, course, find_lesson, lessons, names_of
+from consensus_lab.grading.runner.stray_bytes import encoding_trouble
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
@@ -287,7 +288,8 @@ def print_list(books: list[Workbook]) -> None:
         print_lines(*indented(place_lines(book)))
         if book.started:
             with suppress(BadInput):  # Whoever opens the file says why it cannot be read.
-                print_lines(*indented(half_written_notes(book.lesson.name, book.text)))
+                trouble = encoding_trouble(book)
+                print_lines(*indented([trouble] if trouble else half_written_notes(book.lesson.name, book.text)))
         print_lines(*indented(offer_absent_exercises(book)))
     with_units = {book.lesson.name: book for book in books if book.started and book.passed and units_of(book.lesson)}
     if with_units:

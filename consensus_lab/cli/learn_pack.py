@@ -15,6 +15,7 @@ from consensus_lab.cli.grade_report import indented, offer_absent_exercises, pri
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
+from consensus_lab.grading.runner.stray_bytes import encoding_trouble
 from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -144,6 +145,10 @@ def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:
 
 def _check_by_loading(packed: Workbook) -> list[str]:
     """Return a warning of each part that does not load. In this scratch copy, such a part also loses its pass."""
+    trouble = encoding_trouble(packed)
+    if trouble:
+        packed.remember(passed=[])
+        return [trouble]
     for module in packed.lesson.modules:  # The grader has these, too.
         write_whole(packed.exercise.with_name(module), packed.lesson.read(module))
     notes, remainder = check_by_loading(packed.lesson.name, packed.exercise)

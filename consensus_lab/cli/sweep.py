@@ -13,7 +13,7 @@ import click
 
 from consensus_lab.check.fuzz.fault_profile import refuse_unsimulated
 from consensus_lab.check.wrong_variants import bank
-from consensus_lab.classroom.class_list import identify, read_class_list
+from consensus_lab.classroom.class_list import identify
 from consensus_lab.classroom.gradebook import Gradebook
 from consensus_lab.classroom.submissions import Submissions, downloaded
 from consensus_lab.cli import exit_on, group_with_examples, was_given
@@ -30,7 +30,9 @@ from consensus_lab.cli.arguments import (
     OutputFile,
     assignment_from,
     assignment_options,
+    encoding_option,
     hidden_tests_option,
+    students_from,
     target_with_cast,
     together,
     write,
@@ -220,6 +222,7 @@ def mutants(protocol_name: str, **options: Any) -> None:
 )
 @hidden_tests_option
 @click.option("--class", "class_list", type=PATH, metavar="FILE", help="The class list, as a CSV file.")
+@encoding_option
 @click.option(
     "--gradebook",
     type=OutputFile(),
@@ -257,8 +260,8 @@ def submissions(
     """
     units = assignment_from(options["whole_path"], options["units"], tests)
     settings = grading_settings(tests, units, options)
-    students = read_class_list(class_list, lambda note: click.echo(one_line(note), err=True)) if class_list else []
-    gradebook = open_gradebook(class_list, assignment, options["gradebook"])
+    students = students_from(class_list, options["encoding"])
+    gradebook = open_gradebook(class_list, options["encoding"] or "", assignment, options["gradebook"])
     feedback = options["feedback"]
     if feedback:
         with writing(feedback):  # If this fails, the teacher should know before the class is graded.
@@ -305,12 +308,14 @@ def grading_settings(tests: Path | None, units: Assignment | None, options: dict
     return settings
 
 
-def open_gradebook(class_list: Path | None, assignment: str, output_file: Path | None) -> Gradebook | None:
+def open_gradebook(
+    class_list: Path | None, encoding: str, assignment: str, output_file: Path | None
+) -> Gradebook | None:
     """Read the class list as a gradebook to fill in, or return None if the user has asked for none."""
     if (output_file and not class_list) or (assignment and not output_file):
         raise BadInput(tr("--assignment needs --gradebook, and --gradebook needs --class"))
     if class_list and output_file:
-        return Gradebook.of(class_list, assignment)
+        return Gradebook.of(class_list, assignment, encoding)
     return None
 
 

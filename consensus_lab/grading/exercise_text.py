@@ -233,7 +233,7 @@ def syntax_error_in(source: str) -> SyntaxError | None:
 
 def _tree_of(source: str) -> ast.Module:
     with _ONE_AT_A_TIME, warnings.catch_warnings(action="ignore"):
-        return parse(_readable(source))
+        return parse(source)
 
 
 def _readable(text: str) -> str:
@@ -632,9 +632,9 @@ _ONE_AT_A_TIME = threading.RLock()
 
 
 def parse(source: str | bytes) -> ast.Module:
-    """Like `ast.parse`, but safe to call from several threads."""
+    """Like `ast.parse`, but safe to call from several threads, and on a text that carries stray bytes."""
     with _ONE_AT_A_TIME:
-        return ast.parse(source)
+        return ast.parse(_readable(source) if isinstance(source, str) else source)
 
 
 def parse_expression(source: str) -> ast.expr:

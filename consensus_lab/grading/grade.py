@@ -32,6 +32,7 @@ from consensus_lab.grading.runner.control import excuse_faults, has_control, our
 from consensus_lab.grading.runner.events import Ending, Events, results_of
 from consensus_lab.grading.runner.later_release import with_later_release_excused
 from consensus_lab.grading.runner.stages import StagesInParallel
+from consensus_lab.grading.runner.stray_bytes import encoding_trouble, with_encoding_excused
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.tasks import stages_with_parts
 from consensus_lab.grading.workbook import Workbook
@@ -265,6 +266,7 @@ class Grading:
         self._began = time.monotonic()
         # The text of the submission is examined before it runs, because it could rewrite itself.
         self._versions = book.versions  # a checksum of the code of each exercise
+        self._encoding_trouble = encoding_trouble(book)
         self._judged = JudgedFile(book, secret_files=[tests] if tests else [], is_disposable=is_copy)
         loadable = self._judged.book
         # These exercises leave their work to the library's solution.
@@ -325,7 +327,7 @@ class Grading:
         present = [exercise.name for exercise in lesson.exercises if exercise.name not in absent]
         # An exercise is "borrowed" if it calls the library's solution. Its text can show that, and so can its run.
         visibly_borrowed = self._borrowed | visible.borrowed
-        return Report(
+        report = Report(
             lesson.name,
             str(self._book.exercise),
             results,
@@ -340,6 +342,7 @@ class Grading:
             versions=self._versions,
             typed=self._typed,
         )
+        return with_encoding_excused(report, self._encoding_trouble) if self._encoding_trouble else report
 
 
 def excuse_absent(book: Workbook, events: Events) -> None:

@@ -13,7 +13,7 @@ import re
 import shutil
 import time
 import tomllib
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from itertools import count, takewhile
@@ -35,10 +35,16 @@ from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.grading.projects.used_files import companions, handed_in_as, own_modules, used_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
-from consensus_lab.language.legacy_encodings import guess_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.migrations.guessed_encodings import FORMER_READERS
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import DECLARED_ENCODING, python_text, read_text
+from consensus_lab.scenarios.user_files import (
+    coding_line_of,
+    line_with_stray_byte,
+    python_encoding,
+    python_text,
+    read_text,
+)
 from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:
@@ -54,7 +60,6 @@ RUNNABLE = "runnable"
 """The folder among the traces that has a copy of the student's file without its half-written code."""
 RETRY_PAUSES = (0.01, 0.03, 0.06)
 """The seconds to wait before each repetition of a refused save. They are short, because the learner is typing."""
-BYTE_ORDER_MARK = "\N{BYTE ORDER MARK}"
 VERSION = 1
 """The version of the format of state.json, which records a student's progress."""
 NEVER_CHANGED = (
@@ -377,7 +382,7 @@ class Workbook:
         """
         return self._checksums(with_classes_of_tests=True)
 
-    def _checksums(self, *, with_classes_of_tests: bool) -> dict[str, str]:
+    def _checksums(self, *, with_classes_of_tests: bool, read: Callable[[bytes], str] = python_text) -> dict[str, str]:
         names = [exercise.name for exercise in self.lesson.exercises]
         try:
             if self.lesson.is_project:
@@ -386,9 +391,9 @@ class Workbook:
                 checksum = project_checksum(file.read_bytes() for file in files)
                 return dict.fromkeys(names, checksum)
             # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
-            remainder = set_aside_broken(python_text(self.exercise.read_bytes()))
+            remainder = set_aside_broken(read(self.exercise.read_bytes()))
             module = parse(remainder.text.encode())
-            modules = {file.name: read_text(file, "replace") for file in own_modules(self.lesson, self.exercise)}
+            modules = {file.name: read(file.read_bytes()) for file in own_modules(self.lesson, self.exercise)}
             star_imports = ast.unparse(definitions_of(module, {"*"})) if modules else ""
             checksums = {}
             for name in names:
@@ -417,14 +422,27 @@ class Workbook:
             if version == _checksum(b""):
                 continue  # Its class is missing or half-written.
             stored = progress.get("versions", {}).get(name, version)  # The earliest releases stored no checksums.
-            if stored != version and self.lesson.needed_by_tests(name):
-                # Up to release 0.8.0, a checksum left out the other classes that the tests run.
-                stored = version if stored == self._checksums(with_classes_of_tests=False).get(name) else stored
+            if stored != version and stored in self._former_checksums(name):
+                stored = version
             if name in progress.get("passed", ()) and stored == version:
                 verdicts[name] = "passed"
             elif progress.get("failed", {}).get(name) == version:
                 verdicts[name] = "failed"
         return verdicts
+
+    def _former_checksums(self, name: str) -> Iterator[str | None]:
+        """The other checksums with which an earlier release may have stored a pass of the exercise's present code."""
+        readers: list[Callable[[bytes], str]] = [python_text]
+        with suppress(OSError):
+            files = (self.exercise, *own_modules(self.lesson, self.exercise))
+            if any(line_with_stray_byte(file.read_bytes()) for file in files):
+                readers += FORMER_READERS
+        for read in readers:
+            if read is not python_text:
+                yield self._checksums(with_classes_of_tests=True, read=read).get(name)
+            if self.lesson.needed_by_tests(name):
+                # Up to release 0.8.0, a checksum left out the other classes that the tests run.
+                yield self._checksums(with_classes_of_tests=False, read=read).get(name)
 
     @property
     def absent(self) -> tuple[Exercise, ...]:
@@ -555,7 +573,7 @@ class Workbook:
         text = self.text
         for exercise in exercises:
             text = with_exercise_of(text, self._source.read("exercise.py"), exercise.name)
-        return self._encoded(text)
+        return self.encoded(text)
 
     @property
     def text(self) -> str:
@@ -575,7 +593,7 @@ class Workbook:
         loses_notes = self.exercise.exists() and text.count("#") < self.text.count("#")
         backup = self.back_up(self.exercise) if loses_notes else None
         with writing(self.exercise):
-            data = self._encoded(text)
+            data = self.encoded(text)
             try:
                 self.exercise.parent.mkdir(parents=True, exist_ok=True)
                 _write_patiently(self.exercise, data)
@@ -586,16 +604,17 @@ class Workbook:
                 raise
         return _decoded(data)
 
-    def _encoded(self, text: str) -> bytes:
-        """Encode a text as the student's file is, with the same byte order mark and line endings."""
+    def encoded(self, text: str) -> bytes:
+        """Encode a text as the student's file is, with the same byte order mark, line endings and stray bytes."""
         data = self.exercise.read_bytes() if self.exercise.exists() else b""
         codec = _codec_of(data)
         old_text = data.decode(codec, "surrogateescape")
-        byte_order_mark = BYTE_ORDER_MARK if old_text.startswith(BYTE_ORDER_MARK) else ""
         line_end = next((end for end in ("\r\n", "\n", "\r") if end in old_text), "\n")
+        if coding_line_of(text) != coding_line_of(old_text) and not codec.startswith("utf"):
+            codec = "utf-8"  # Without its coding line, the file could not be read in the old encoding.
         # A character that an older encoding lacks is written as an escape, which means the same inside a string.
-        errors = "surrogateescape" if codec == "utf-8" else "backslashreplace"
-        return (byte_order_mark + text.replace("\n", line_end)).encode(codec, errors)
+        errors = "surrogateescape" if codec.startswith("utf-8") else "backslashreplace"
+        return text.replace("\n", line_end).encode(codec, errors)
 
     def back_up(self, path: Path) -> Path:
         """Copy a file to the backups, under the first free name such as exercise-3.py, and return the copy's path."""
@@ -625,28 +644,13 @@ def _write_patiently(file: Path, data: bytes) -> None:
 
 
 def _decoded(data: bytes) -> str:
-    text = data.decode(_codec_of(data), "surrogateescape")
-    return with_plain_line_ends(text.removeprefix(BYTE_ORDER_MARK))
+    return with_plain_line_ends(data.decode(_codec_of(data), "surrogateescape"))
 
 
 def _codec_of(data: bytes) -> str:
-    """The encoding in which an editor has saved a Python file. It is UTF-8 unless another restores every byte."""
-    if data.startswith(codecs.BOM_UTF8):
-        return "utf-8"
-    declaration = DECLARED_ENCODING.match(data[:1000].decode("latin-1"))
-    candidates = [declaration[2], "utf-8"] if declaration else ["utf-8"]
-    if data.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
-        candidates = ["utf-16-le" if data.startswith(codecs.BOM_UTF16_LE) else "utf-16-be"]
-    for codec in candidates:
-        with suppress(ValueError, LookupError):
-            if data.decode(codec).encode(codec) == data:
-                return codecs.lookup(codec).name
-    guess = guess_text(data)
-    for codec in ("gb18030", "cp1252", "mac_roman"):  # those that it guesses
-        with suppress(ValueError):
-            if guess is not None and guess.text.encode(codec) == data:
-                return codec
-    return "utf-8"
+    """The encoding in which we edit a Python file. Stray bytes survive an edit only in UTF-8."""
+    codec = codecs.lookup(python_encoding(data)).name
+    return "utf-8" if line_with_stray_byte(data) and not codec.startswith("utf-8") else codec
 
 
 def _exercises_of_steps(lesson: Lesson) -> list[str]:

@@ -18,7 +18,12 @@ NOT_UNICODE = "cannot read {path}: line {line} is not valid UTF-8; save the file
 
 def decode(data: bytes, errors: str = "strict") -> str:
     """Decode UTF-8 or UTF-16, without the byte order mark that an editor may have put first."""
-    return data.decode(json.detect_encoding(data), errors)
+    return data.decode(encoding_of(data), errors)
+
+
+def encoding_of(data: bytes) -> str:
+    """The codec with which `decode` reads a file, for whoever writes it back. It is "utf-8" if there is no mark."""
+    return json.detect_encoding(data)
 
 
 def decode_file(data: bytes, path: Path | str) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Iterable
 from contextlib import suppress
@@ -10,16 +9,8 @@ from difflib import get_close_matches
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput as BadInput
-from consensus_lab.language.legacy_encodings import guess_text
+from consensus_lab.language.decoding import decode, decode_file, encoding_of, line_of_error
 
-MARKS = (
-    (codecs.BOM_UTF8, "utf-8-sig"),
-    (codecs.BOM_UTF32_LE, "utf-32"),  # this must come before UTF-16, because it begins with the mark of UTF-16
-    (codecs.BOM_UTF32_BE, "utf-32"),
-    (codecs.BOM_UTF16_LE, "utf-16"),
-    (codecs.BOM_UTF16_BE, "utf-16"),
-)
-"""The byte order marks with which a file may begin, and their encodings."""
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")
 """An escape sequence that sets a terminal's color."""
 DECLARED_ENCODING = re.compile(r"\A((?:[ \t\f]*(?:#.*)?\n)??[ \t\f]*#.*?coding[:=][ \t]*)([-\w.]+)", re.ASCII)
@@ -61,62 +52,68 @@ def read_text(path: Path, errors: str = "strict") -> str:
     data = read_whole(path, MOST_CHARACTERS)
     if python_name(path):
         return python_text(data)
-    try:
-        return decoded(data, errors)
-    except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-        raise BadInput(
-            f"cannot read {path}: line {line} is not valid UTF-8; save the file with the UTF-8 encoding"
-        ) from None
+    return cleaned(decode_file(data, path) if errors == "strict" else decode(data, errors))
 
 
 def decoded(data: bytes, errors: str = "strict") -> str:
-    """Decode a file as UTF-8, or in the encoding that its byte order mark names. Every line then ends with \\n.
-
-    Color codes are removed, because somebody may have copied the text from a terminal.
-    """
-    return _cleaned(data.decode(_encoding_of(data), errors))
+    """The `cleaned` text of a file in UTF-8 or UTF-16."""
+    return cleaned(decode(data, errors))
 
 
-def _cleaned(text: str) -> str:
+def cleaned(text: str) -> str:
+    """End every line with \\n, and remove color codes, because somebody may have copied the text from a terminal."""
     text = text.replace("\r\n", "\n").replace("\r", "\n")
     return COLOUR.sub("", text)
 
 
-def _encoding_of(data: bytes) -> str:
-    for mark, encoding in MARKS:  # the byte order marks
-        if data.startswith(mark):
-            return encoding
-    return "utf-8"
-
-
 def python_text(data: bytes) -> str:
-    """The text of a Python file, in whatever encoding an editor has saved it. Everything that grades a file uses this.
+    """The text of a Python file. Everything that grades a file uses this.
 
-    Python itself would refuse UTF-16, which PowerShell and Notepad save, and GBK or Windows-1252 without a declaration.
-    The result can be saved as UTF-8, because a declaration of any other encoding is changed to say so.
+    A *stray byte* is one that is not valid in the file's encoding. It becomes an escape such as ``\\xe9``, which does
+    no harm in a comment or a string. The result can be saved as UTF-8, because a coding line is changed to say so.
     """
-    text = _cleaned(_decode_python(data)).lstrip("\N{BYTE ORDER MARK}")
+    text = cleaned(data.decode(python_encoding(data), "backslashreplace"))
     return DECLARED_ENCODING.sub(r"\1utf-8", text)
 
 
-def _decode_python(data: bytes) -> str:
-    marked_encoding = _encoding_of(data)
-    if marked_encoding != "utf-8":  # the file has a byte order mark
-        return data.decode(marked_encoding, "replace")
+def python_encoding(data: bytes) -> str:
+    """The encoding that a Python file's coding line names, or else the one in which we read any other file.
 
-    declaration = DECLARED_ENCODING.match(_cleaned(data.decode("latin-1")))
-    if declaration:
-        # The declaration may be wrong, because the student's editor has saved the file again in another encoding.
+    Python would refuse a file whose coding line is wrong. We ignore the line, because an editor leaves it as it is when
+    a student saves the file in another encoding.
+    """
+    declared = coding_line_of(data.decode("latin-1"))
+    if declared:
         with suppress(ValueError, LookupError):
-            text = data.decode(declaration[2])
-            if DECLARED_ENCODING.match(_cleaned(text)):  # otherwise it has garbled even the ASCII characters
-                return text.encode(errors="replace").decode()  # some codecs can produce halves of surrogate pairs
-    with suppress(UnicodeDecodeError):
-        return data.decode("utf-8")
-    guess = guess_text(data)
-    # In an unknown encoding, we lose only the letters that are not ASCII, which are usually in comments.
-    return guess.text if guess else data.decode("utf-8", "replace")
+            text = data.decode(declared)
+            text.encode()  # Some codecs produce halves of surrogate pairs, which are no text.
+            if coding_line_of(text) == declared:  # Otherwise it has garbled even the ASCII characters.
+                return declared
+    return encoding_of(data)
+
+
+def coding_line_of(text: str) -> str:
+    """The name of the encoding that a Python file declares. Empty if it declares none."""
+    declaration = DECLARED_ENCODING.match(cleaned(text))
+    return declaration[2] if declaration else ""
+
+
+def line_with_stray_byte(data: bytes) -> int | None:
+    """The number of the first line in which `python_text` has to escape a byte, if there is one."""
+    try:
+        data.decode(python_encoding(data))
+    except UnicodeDecodeError as error:
+        return line_of_error(error)
+    return None
+
+
+def portable_text(path: Path) -> str:
+    """A Python file as a text from which a worker can write a copy, in UTF-8 with the handler "surrogateescape".
+
+    That copy still has the stray bytes, so that the grader can tell why it may not parse. Raises BadInput.
+    """
+    data = read_whole(path, MOST_CHARACTERS)
+    return data.decode("utf-8", "surrogateescape") if line_with_stray_byte(data) else python_text(data)
 
 
 def python_source(data: bytes) -> bytes:

@@ -374,7 +374,7 @@ def _write_submission(submission: Row, folder: Path) -> Path:
     files["exercise.py"] = submission["text"]
     answers_file = folder / "exercise.py"
     for name, text in files.items():
-        answers_file.with_name(name).write_text(text, encoding="utf-8", newline="")  # `with_name` rejects a path
+        answers_file.with_name(name).write_bytes(text.encode(errors="surrogateescape"))  # `with_name` rejects a path
     return answers_file
 
 

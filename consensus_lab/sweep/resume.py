@@ -15,7 +15,6 @@ A damaged line is skipped, so its student is graded again.
 
 from __future__ import annotations
 
-import codecs
 import hashlib
 import json
 import os
@@ -32,16 +31,15 @@ from consensus_lab.grading.exercise_text import imported_names
 from consensus_lab.grading.lessons import WRONG, Lesson, find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.decoding import encoding_of
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.scenarios.user_files import read_at_most, read_text
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
 
 FORMAT = "consensus-lab-results"
 VERSION = 1
 HEADER = json.dumps({"format": FORMAT, "version": VERSION}) + "\n"
-ENCODINGS = {codecs.BOM_UTF16_LE: "utf-16-le", codecs.BOM_UTF16_BE: "utf-16-be"}
-"""The encoding for each byte order mark. An editor on Windows may have saved the file as UTF-16."""
 
 Schema = Mapping[str, type | UnionType]
 """The fields that a JSON object must have, each with its type."""
@@ -135,12 +133,11 @@ class KeptResults:
                 self._append(json.dumps(entry) + "\n")
 
     def _append(self, text: str) -> None:
-        """Append text to the file, in the encoding that the file already has."""
-        with writing(self.path), self.path.open("a+b") as file:
-            file.seek(0)
-            byte_order_mark = file.read(2)
-            encoding = ENCODINGS.get(byte_order_mark, "utf-8")
-            file.write(text.encode(encoding))  # in append mode, this goes to the end despite the seek
+        """Append text in the encoding that the file has. An editor on Windows may have saved it as UTF-16."""
+        with writing(self.path):
+            beginning = read_at_most(self.path, 4) if self.path.exists() else b""
+            with self.path.open("a", encoding=encoding_of(beginning), newline="") as file:
+                file.write(text)
 
 
 def _checksum_of(name: str) -> str:

@@ -20,7 +20,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.course_files import is_earlier_starting_code
-from consensus_lab.scenarios.user_files import python_name, read_text
+from consensus_lab.scenarios.user_files import portable_text, python_name, read_text
 from consensus_lab.work.exports import Export
 from consensus_lab.work.packs import SEVERAL_LESSONS, TIME, About
 from consensus_lab.work.written import is_untouched
@@ -110,7 +110,7 @@ class Answers:
         """The student's other files that are graded with these answers, by their names."""
         try:
             files = companions(self.book.lesson, self.file)
-            return {name: read_text(file, errors="replace") for name, file in files.items()}
+            return {name: portable_text(file) for name, file in files.items()}
         except BadInput:  # Grading will say what is wrong with the submission.
             return {}
 

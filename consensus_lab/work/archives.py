@@ -47,7 +47,7 @@ ZIP_ERRORS = (OSError, *DAMAGE, RuntimeError, ValueError, OverflowError)
 """Everything that reading a damaged zip file can raise."""
 UTF8_NAME_FLAG = 0x800
 """The bit with which a zip file says that the name of a member is in UTF-8."""
-BESIDE_A_LATIN_LETTER = re.compile(r"[A-Za-z][^\0-\x7f]|[^\0-\x7f][A-Za-z]")
+NAMES_NOT_UTF8 = "the names in it are not in UTF-8, and they decide whose work a file is. Unzip it, and pass the folder"
 LIBRARY_FOLDERS = frozenset({"site-packages", "node_modules", "__pycache__", "__MACOSX"})
 
 
@@ -112,11 +112,14 @@ def unzip(
     allowance: Allowance,
     sort: Callable[[list[str]], list[str]] = lambda parts: parts,
     damaged: list[Path] | None = None,
+    *,
+    is_of_class: bool = False,
 ) -> None:
     """Extract the files that may be a student's work. Raises BadInput past a limit, and any of ZIP_ERRORS.
 
     `sort` may give a file another path. Of any other file's path, the folders that enclose all files are dropped.
     With a list `damaged`, a file that cannot be extracted is noted there, and does not stop the others.
+    The names in a zip that `is_of_class` say whose work a file is, so it is refused if we cannot read them.
     """
     with zipfile.ZipFile(path) as archive:
         paths = {member: path_of_member(member) for member in archive.infolist()}
@@ -132,6 +135,8 @@ def unzip(
             try:
                 destination = destination_for(target, new_parts)
                 if destination is not None and _admit(archive, member, new_parts, allowance):
+                    if is_of_class and _utf8_name_of(member) is None and not "".join(new_parts).isascii():
+                        raise BadInput(tr(NAMES_NOT_UTF8))
                     _extract(archive, member, destination)
             except ZIP_ERRORS as error:
                 if damaged is None or isinstance(error, BadInput | UnicodeEncodeError):
@@ -228,14 +233,15 @@ def shared_depth(folders: Iterable[Sequence[str]]) -> int:
 
 def path_of_member(member: zipfile.ZipInfo) -> list[str]:
     """Return the parts of a file's path in a zip file. Return [] for a folder and for the metadata of macOS."""
-    name = _name_of(member).replace("\\", "/")  # Windows may have written backslashes.
+    name = _utf8_name_of(member) or member.filename  # Any other name is garbled, but still differs from the rest.
+    name = name.replace("\\", "/")  # Windows may have written backslashes.
     if name.endswith("/") or name.startswith("__MACOSX"):
         return []
     return re.findall(r"[^/]+", name)
 
 
-def _name_of(member: zipfile.ZipInfo) -> str:
-    """macOS and Windows do not say how they have encoded a name, so Python has decoded it as a Western DOS would."""
+def _utf8_name_of(member: zipfile.ZipInfo) -> str | None:
+    """None if the name is not in UTF-8. Finder sets no flag for UTF-8, so Python has decoded the name as DOS would."""
     if member.flag_bits & UTF8_NAME_FLAG:
         return member.filename
     encoded = member.orig_filename.encode("cp437")
@@ -246,17 +252,4 @@ def _name_of(member: zipfile.ZipInfo) -> str:
         return member.extra[header.end() : end].decode(errors="replace")
     with suppress(UnicodeError):
         return encoded.decode()
-    with suppress(UnicodeError):
-        chinese = encoded.decode("gb18030")
-        if _is_plausible_chinese(chinese):
-            return chinese
-    return member.filename
-
-
-def _is_plausible_chinese(name: str) -> bool:
-    """Almost any two bytes are a character in gb18030, so "Müller" would become "M乴ler".
-
-    An accented letter with its neighbor gives a rare character. A Chinese name may have one too, as in 王喆, but it
-    also has a common one, in which both bytes are above 0xA0.
-    """
-    return any(min(character.encode("gb18030")) > 0xA0 for character in name) or not BESIDE_A_LATIN_LETTER.search(name)
+    return None

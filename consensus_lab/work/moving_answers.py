@@ -139,6 +139,6 @@ def _source_of(node: ast.stmt, text: str) -> str:
 def _statements_of(text: str) -> list[ast.stmt]:
     """The top-level statements that Python can load, with the numbers of their lines in `text`."""
     try:
-        return parse(set_aside_broken(text).text.encode(errors="replace").decode()).body
+        return parse(set_aside_broken(text).text).body
     except (SyntaxError, ValueError, RecursionError):
         return []

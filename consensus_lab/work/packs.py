@@ -24,7 +24,7 @@ from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_ch
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, decoded, read_text, read_whole
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, decoded, line_with_stray_byte, read_text, read_whole
 from consensus_lab.work.ancestry import Fingerprint, fingerprint, with_ancestors
 from consensus_lab.work.archives import ABOUT, MOST_OF_A_STUDENT
 
@@ -77,7 +77,10 @@ def answers_in(book: Workbook) -> Files:
     if named_in(book.exercise) != book.lesson.name:
         # The student has removed or changed the lesson's name at the top. Add it, because the grader may need it.
         first_line = f"# Lesson {book.lesson.name}: named by 'learn pack'\n"
-        files[ANSWERS] = (first_line + read_text(book.exercise)).encode()
+        if line_with_stray_byte(files[ANSWERS]):  # The teacher needs those bytes to convert the file.
+            files[ANSWERS] = book.encoded(first_line + book.text)
+        else:
+            files[ANSWERS] = (first_line + read_text(book.exercise)).encode()
     return files
 
 

@@ -10,10 +10,7 @@ from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.steps.methods import rule_at
 
-COST_OF_HALF_WRITTEN = (
-    "An exercise that needs such code earns no points, and the others keep theirs. With a grader older than 0.11.0, "
-    "the whole file may earn none."
-)
+COST_OF_HALF_WRITTEN = "An exercise that needs such code earns no points, and the others keep theirs."
 
 
 class Count(NamedTuple):

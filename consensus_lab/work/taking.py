@@ -11,9 +11,12 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import is_secret
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
+from consensus_lab.grading.runner.stray_bytes import encoding_trouble_of
 from consensus_lab.grading.workbook import Workbook, writing
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.decoding import NOT_UNICODE
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.scenarios.user_files import MOST_CHARACTERS, line_with_stray_byte, read_text, read_whole
 from consensus_lab.whole_files import write_whole
 from consensus_lab.work.merging import Copy, merged
 from consensus_lab.work.moving_answers import is_tested_alike
@@ -35,6 +38,7 @@ def take_answers(ours: Workbook, theirs: Workbook, other_lessons: Iterable[str])
     their_texts = {name: read_text(file) for name, file in their_paths.items()}
     our_copy = Copy.of(ours)
     result = merged(lesson, steps_or_none(lesson), our_copy, replace(Copy.of(theirs), files=their_texts))
+    _refuse_to_mix_stray_bytes(ours.exercise, theirs.exercise, result.files[ANSWERS])
 
     def our_path(name: str) -> Path:
         return ours.exercise if name == ANSWERS else ours.exercise.with_name(name)
@@ -69,6 +73,21 @@ def take_answers(ours: Workbook, theirs: Workbook, other_lessons: Iterable[str])
     if ours.lesson_has_steps and (result.replaced or result.stayed or result.blocked):
         notes.append(tr(HOW_TO_SEE))
     return notes
+
+
+def _refuse_to_mix_stray_bytes(our_file: Path, their_file: Path, merged_text: str) -> None:
+    """Raise BadInput if stray bytes would get lost, because a text with answers from both files has them as escapes.
+
+    Their file is kept among the backups, so its escapes matter only if they break its code.
+    """
+    if merged_text in (read_text(our_file), read_text(their_file)):
+        return  # One file stays or is copied, byte for byte.
+    line = line_with_stray_byte(read_whole(our_file, MOST_CHARACTERS))
+    if line:
+        raise BadInput(tr(NOT_UNICODE, path=our_file, line=line))
+    trouble = encoding_trouble_of(their_file)
+    if trouble:
+        raise BadInput(tr("the imported work cannot be merged with {file}. {reason}", file=our_file, reason=trouble))
 
 
 def _keep(book: Workbook, file: Path, named_like: Path) -> Path:

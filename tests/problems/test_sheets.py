@@ -70,6 +70,12 @@ def test_the_commands_of_the_key_open_the_screen(monkeypatch):
         assert title in screen
 
 
+def test_the_command_in_the_key_names_the_encoding_of_the_class_list():
+    Path("a.csv").write_text("姓名\n张伟\n", encoding="gbk")
+    files = written("a", "logical-clock", "--class", "a.csv", "--encoding", "gbk")
+    assert "--class a.csv --encoding gbk" in files["key/张伟.md"].replace("\\", "")
+
+
 def test_each_student_has_a_sheet_that_a_latecomer_does_not_change():
     names = ["Name", "张伟", "张伟", "All", "../<b>*x*"]
     Path("a.csv").write_text("\r\n".join(names), encoding="utf-16")

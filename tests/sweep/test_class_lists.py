@@ -3,6 +3,7 @@
 import pytest
 
 from consensus_lab.classroom.class_list import Student, identify, read_class_list
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sweep.class_summary import unmatched
 from tests.cli.test_commands import invoke
@@ -16,7 +17,7 @@ JOSE = Student("José Müller", "007", "jm@example.org", "José", "Müller")
 def read(tmp_path):
     def from_text(text, encoding="utf-8"):
         (tmp_path / "class.csv").write_bytes(text.encode(encoding))
-        return read_class_list(tmp_path / "class.csv")
+        return read_class_list(tmp_path / "class.csv", encoding="" if encoding.startswith("utf") else encoding)
 
     return from_text
 
@@ -50,12 +51,57 @@ def test_a_name_is_put_together(read, text):
         ("Grace Hopper\nLovelace, Ada\n", 'the row "Lovelace, Ada" could be one name or several columns'),
         ('Name\n"Ada\nBob\n', "quotes must be balanced"),
         ("PK\3\4\0\0", "CSV UTF-8"),
-        ("Name\nМария\n", "CSV UTF-8"),
     ],
 )
 def test_what_is_unclear_is_refused(read, text, says):
     with pytest.raises(BadInput, match=says):
-        read(text, "cp1251")
+        read(text)
+
+
+@pytest.mark.parametrize(
+    ("data", "encoding", "says"),
+    [
+        ("Name\nAda\n李娜\n".encode("gbk"), "", 'line 3 is not valid UTF-8. .*"CSV UTF-8".* --encoding gbk'),
+        ("Name\r\nAyşe Yılmaz\r\n".encode("cp1254"), "", "line 2 is not valid UTF-8"),
+        ("Name\nJosé\n".encode("cp1252"), "gbk", "line 2 is not valid gbk"),
+        ("Name\n李娜\n".encode(), "gbk", "seems to be in UTF-8"),
+        (b"PK\3\4\0\0\xff", "", "is a workbook"),
+        (b"PK\3\4\0\0\xff", "gbk", "is a workbook"),
+    ],
+)
+def test_a_name_is_never_garbled(tmp_path, data, encoding, says):
+    (tmp_path / "class.csv").write_bytes(data)
+    with pytest.raises(BadInput, match=says):
+        read_class_list(tmp_path / "class.csv", encoding=encoding)
+
+
+@pytest.mark.parametrize(("saved", "named"), [("utf-8-sig", "gbk"), ("utf-16", "gbk"), ("utf-8", "UTF8")])
+def test_a_list_that_was_saved_again_as_unicode_is_read_despite_the_option(tmp_path, saved, named):
+    (tmp_path / "class.csv").write_text("姓名\n李娜\n", saved)
+    assert [student.name for student in read_class_list(tmp_path / "class.csv", encoding=named)] == ["李娜"]
+
+
+@pytest.mark.parametrize("command", ["problems who-wins", "sweep submissions ."])
+@pytest.mark.parametrize("name", ["chinese-excel", "base64", "idna", "undefined", ""])
+def test_the_option_takes_only_the_name_of_a_text_encoding(command, name):
+    refused = invoke(*command.split(), "--class", "class.csv", "--encoding", name)
+    assert refused.exit_code == 2
+    assert "is not the name of a text encoding" in refused.output
+
+
+def test_the_option_needs_a_class_list():
+    assert "needs --class" in invoke("sweep", "submissions", ".", "--encoding", "gbk").output
+
+
+@pytest.mark.long
+def test_the_marks_for_a_list_in_gbk_are_uploaded_in_utf8(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    gradebook = "Student,ID,SIS User ID,Section,Ping (1)\n    Points Possible,,,,9\n李娜,17,007,一班,\n"
+    (tmp_path / "class.csv").write_text(gradebook, "gbk")
+    (tmp_path / "李娜.py").write_text(find_lesson("ping").read("solution.py"), "utf-8")
+    options = ["--class", "class.csv", "--encoding", "gbk", "--gradebook", "up.csv", "--assignment", "Ping"]
+    assert invoke("sweep", "submissions", "李娜.py", "--workers", "1", *options).exit_code == 0
+    assert "李娜,17,一班,9.00" in (tmp_path / "up.csv").read_text("utf-8")
 
 
 @pytest.mark.parametrize("name", ["José Müller (4)", "mullerjose (4)", "007", "jm", "JOSE_MULLER"])

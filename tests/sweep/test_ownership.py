@@ -176,12 +176,39 @@ def test_a_folder_with_a_backslash_is_no_file():
     assert rows_in("all.zip") == {"ada": 1, "bob": 1}
 
 
-@pytest.mark.parametrize(
-    ("name", "encoding"),
-    [("Müller.py", "cp437"), ("Özil.py", "cp437"), ("王喆.py", "gbk"), ("张三hw.py", "gbk"), ("Müller.py", "utf-8")],
-)
-def test_a_name_without_a_stated_encoding_is_read_as_it_was_meant(name, encoding):
-    assert path_of_member(zipfile.ZipInfo(name.encode(encoding).decode("cp437"))) == [name]
+def zipped_without_flag(files, encoding):
+    """A zip as Finder or Windows writes it, which does not say how its names are encoded."""
+    names = [name.encode(encoding) for name in files]
+    placeholders = [chr(ord("A") + index) * len(name) for index, name in enumerate(names)]
+    data = zipped(dict(zip(placeholders, files.values(), strict=True)))
+    for placeholder, name in zip(placeholders, names, strict=True):
+        data = data.replace(placeholder.encode(), name)
+    return data
+
+
+def test_the_names_in_a_zip_from_finder_are_read_as_utf8():
+    Path("all.zip").write_bytes(zipped_without_flag({"Müller.py": PING, "王喆.py": PING}, "utf-8"))
+    assert rows_in("all.zip") == {"Müller": 1, "王喆": 1}
+
+
+@pytest.mark.parametrize(("name", "encoding"), [("João Simões.py", "cp850"), ("王喆/exercise.py", "gbk")])
+def test_a_zip_of_a_class_with_other_names_must_be_unzipped(name, encoding):
+    Path("all.zip").write_bytes(zipped_without_flag({"adalovelace.py": PING, name: PING}, encoding))
+    refused = invoke("sweep", "submissions", "all.zip")
+    assert refused.exit_code == 2
+    assert "Unzip it, and pass the folder" in refused.output
+
+
+def test_names_that_decide_nothing_may_have_any_encoding():
+    files = {"作业/ada.py": PING, "作业/bob.py": PING, "作业/说明.txt": ""}
+    Path("all.zip").write_bytes(zipped_without_flag(files, "gbk"))
+    assert rows_in("all.zip") == {"ada": 1, "bob": 1}
+
+
+def test_a_students_own_zip_is_graded_whatever_its_names_are():
+    own = zipped_without_flag({"第一课/答案.py": PING, "第二课/答案.py": PAXOS}, "gbk")
+    Path("all.zip").write_bytes(zipped({"ada.zip": own, "bob.py": PING}))
+    assert rows_in("all.zip") == {"ada": 2, "bob": 1}
 
 
 def test_a_name_in_unicode_beside_it_is_preferred():

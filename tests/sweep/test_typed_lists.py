@@ -17,7 +17,7 @@ def read(text, encoding="utf-8"):
     with tempfile.TemporaryDirectory() as folder:
         path = Path(folder, "class.csv")
         path.write_bytes(text.encode(encoding))
-        students = read_class_list(path, notes.append)
+        students = read_class_list(path, notes.append, "" if encoding.startswith("utf") else encoding)
     return [f"{student.name}/{student.id}".removesuffix("/") for student in students], "\n".join(notes)
 
 
@@ -91,12 +91,6 @@ def test_the_teacher_is_told_how_an_unclear_list_was_read(text, students, note):
 def test_a_list_that_allows_no_good_guess_is_refused(text, cause):
     with pytest.raises(BadInput, match=cause):
         read(text)
-
-
-def test_a_guessed_encoding_is_named_with_an_example():
-    students, notes = read("学号,姓名,Email地址,班级\n1,张伟,zw@example.org,计科A班", "gbk")
-    assert students == ["张伟/1"]
-    assert 'read as GBK. If "计科A班" looks wrong' in notes
 
 
 HALVES = st.sampled_from(["Jan", "Jansen", "Li", "Lin", "An", "Ana", "Müller", "O'Neil", "Anna-Lena"])

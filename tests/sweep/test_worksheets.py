@@ -78,12 +78,12 @@ def saved(columns, separator=",", above="", below="", encoding="utf-8-sig"):
     return path
 
 
-def uploaded(path, submissions=("Ada Quill (7)", "Cy Tarn (8)")):
+def uploaded(path, submissions=("Ada Quill (7)", "Cy Tarn (8)"), encoding=""):
     """The rows of the file for upload and the lines of the summary, if these submissions get half of the points."""
     result = {"lesson": "00_ping", "score": 4.5, "max_score": 9.0, "status": "fail"}
     rows = [result | {"student": name} for name in submissions]
-    identify(rows, read_class_list(path))
-    text, lines = Gradebook.of(path).filled(rows)
+    identify(rows, read_class_list(path, encoding=encoding))
+    text, lines = Gradebook.of(path, encoding=encoding).filled(rows)
     return list(csv.reader(io.StringIO(text))), lines
 
 
@@ -117,8 +117,8 @@ def test_a_spreadsheet_may_have_saved_it_with_a_title_and_a_total(separator, enc
     expected = uploaded(saved(columns))
     columns = {"margin": [""] * 5} | columns
     path = saved(columns, separator, "Devoir 1\r\n\r\n", f"\r\n{separator}Total{separator}4\r\n", encoding)
-    assert uploaded(path) == expected
-    assert [student.name for student in read_class_list(path)] == columns["name"][1:]
+    assert uploaded(path, encoding=encoding) == expected
+    assert [student.name for student in read_class_list(path, encoding=encoding)] == columns["name"][1:]
 
 
 @pytest.mark.parametrize("language", ["en", "fr"])

@@ -175,7 +175,7 @@ def _only_statement(text: str, exercise: Exercise) -> ast.stmt | None:
     """The single statement of the exercise's method. None unless the method is simple enough to be rewritten."""
     loadable = set_aside_broken(text).text
     try:
-        module = parse(loadable.encode(errors="replace").decode())  # The text may carry bytes that were not UTF-8.
+        module = parse(loadable)
     except (SyntaxError, ValueError):
         return None
     methods = [method for method in _methods_of(module, exercise.name) if method.name == exercise.rule]

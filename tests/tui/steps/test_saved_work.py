@@ -115,7 +115,7 @@ def test_a_deleted_file_is_written_again():
 
 @pytest.mark.parametrize(
     ("encoding", "first_line"),
-    [("utf-8", ""), ("utf-8-sig", ""), ("utf-16", ""), ("gbk", "# coding: gbk\n"), ("gbk", "# 这是我的第一个练习\n")],
+    [("utf-8", ""), ("utf-8-sig", ""), ("utf-16", ""), ("gbk", "# coding: gbk\n")],
 )
 def test_the_encoding_and_the_line_ends_stay(encoding: str, first_line: str):
     def encoded(text: str) -> bytes:
@@ -128,6 +128,15 @@ def test_the_encoding_and_the_line_ends_stay(encoding: str, first_line: str):
     draft_of().edit(method)
     assert FILE.read_bytes() == encoded(with_method(text, LESSON, STEP.exercise, method))
     assert draft_of().text == method
+
+
+def test_stray_bytes_stay_even_in_the_method_that_is_edited():
+    start(LESSON, FILE.parent)
+    text = "# 第一个练习\n" + with_method(LESSON.read("exercise.py"), LESSON, STEP.exercise, MINE + "    # 记住投票\n")
+    FILE.write_bytes(text.encode("gbk"))
+    draft = draft_of()
+    draft.edit(draft.text.replace("mine = 1", "mine = 2"))
+    assert FILE.read_bytes() == text.replace("mine = 1", "mine = 2").encode("gbk")
 
 
 def test_work_in_a_read_only_folder_moves_and_is_found_again(home: Path, monkeypatch: pytest.MonkeyPatch):
