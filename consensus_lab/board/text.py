@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import re
-import unicodedata
 from functools import lru_cache
 
+from consensus_lab.language.line_breaks import columns, letter_width
 from consensus_lab.language.sentences import tr
 
 WORD = re.compile(r"(?:[⺀-鿿]|[^\s⺀-鿿]+)[，。：；！？、）”]*\s*|\s+")
@@ -27,20 +27,9 @@ def printable(text: str) -> str:
     return "".join(pieces)
 
 
-def letter_width(letter: str) -> int:
-    """The number of cells that a character takes in a terminal."""
-    if letter < "\u0300":  # a shortcut for Latin text: combining and wide characters all come later
-        return 1
-    is_combining_mark = unicodedata.category(letter) in ("Mn", "Me")
-    if is_combining_mark:
-        return 0
-    is_wide = unicodedata.east_asian_width(letter) in ("W", "F")
-    return 2 if is_wide else 1
-
-
 @lru_cache(maxsize=8192)
 def width_of(text: str) -> int:
-    return sum(map(letter_width, printable(text)))
+    return columns(printable(text))
 
 
 def shortened(text: str, width: int) -> str:

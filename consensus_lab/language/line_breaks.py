@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
+from functools import lru_cache
 from itertools import pairwise
-from unicodedata import combining, east_asian_width
+from unicodedata import category, east_asian_width
 
 WIDE = "\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6"
 """The ranges of Chinese, Japanese and Korean characters, for a regular expression."""
@@ -19,16 +20,19 @@ The pattern is compiled on first use, because its wide ranges take milliseconds,
 """
 
 
+@lru_cache(maxsize=8192)
+def letter_width(letter: str) -> int:
+    """How many columns of a terminal a character takes. The browser needs this too, and is slow to load wcwidth."""
+    if category(letter) in ("Mn", "Me"):  # a mark, such as an accent, shares the column of the letter before it
+        return 0
+    return 2 if east_asian_width(letter) in ("W", "F") else 1  # W is wide, and F is full-width
+
+
 def columns(text: str) -> int:
     """How many columns of a terminal the text takes."""
     if text.isascii():
         return len(text)
-    total = 0
-    for character in text:
-        if combining(character):  # an accent shares the column of the letter before it
-            continue
-        total += 2 if east_asian_width(character) in "WF" else 1  # W is wide, and F is full-width
-    return total
+    return sum(map(letter_width, text))
 
 
 def beginning(text: str, width: int) -> str:

@@ -4,7 +4,8 @@ from consensus_lab.board.slide import Arrow
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.terminal.canvas import Area
 from consensus_lab.board.terminal.nodes import name_in_box
-from consensus_lab.board.text import letter_width, width_of
+from consensus_lab.board.text import width_of
+from consensus_lab.language.line_breaks import letter_width
 from consensus_lab.language.sentences import tr
 
 OF_A_LINE = set("─│━╌┃┊┏╭┓╮┗╰┛╯┣├┫┤┳┬┻┴╋┼" + "▶◀▲▼▷◁△▽▸◂⊘✂✗")

@@ -3,11 +3,18 @@
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
+from wcwidth import wcswidth
 
+from consensus_lab.board.text import width_of
 from consensus_lab.language.line_breaks import CLOSING, beginning, columns, lines, summary_line
 
 STORY = "提议者不问“你愿意接受 red 吗？”，而是问“你愿意参加提案编号 1.p1 吗？你到现在接受过什么？”"
 TEXTS = st.text(st.sampled_from("提议者，。（）“” ab1.-é")).map(lambda text: " ".join(text.split()))
+
+
+@pytest.mark.parametrize("text", ["สมศักดิ์", "Jose\u0301", "שָׁלוֹם", "김민준", "p1 ──► p2 ✓ 🐘", STORY])
+def test_a_text_is_as_wide_as_wcwidth_says(text):
+    assert columns(text) == width_of(text) == wcswidth(text)
 
 
 def test_lines_are_filled():

@@ -17,7 +17,8 @@ from consensus_lab.board.spans import Line as Line
 from consensus_lab.board.spans import Span as Span
 from consensus_lab.board.spans import Spot as Spot
 from consensus_lab.board.spans import length_of as length_of
-from consensus_lab.board.text import letter_width, printable
+from consensus_lab.board.text import printable
+from consensus_lab.language.line_breaks import letter_width
 from consensus_lab.presentation.picture import COLOUR_WORD, Tone
 
 
