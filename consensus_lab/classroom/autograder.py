@@ -26,6 +26,7 @@ from consensus_lab.grading.reports import Report, gradescope, suspicion
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import python_name
+from consensus_lab.whole_files import write_whole
 from consensus_lab.work.answers import Answers, Work
 from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.course_files import is_course_secret
@@ -180,9 +181,7 @@ def main(home: Path, arguments: list[str]) -> None:
 
     def write(text: str) -> None:
         """Replace the file atomically, so that it is complete whenever the container is stopped."""
-        draft = file.with_suffix(".new")
-        draft.write_text(text, encoding="utf-8")
-        draft.replace(file)
+        write_whole(file, text)
 
     # This first version remains only if the grader dies before it has any result.
     write(without_tests("Grading was stopped before the first test finished. Run the autograder again."))

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import marshal
-import os
 import zlib
 from collections.abc import Mapping
 from contextlib import suppress
@@ -16,6 +15,7 @@ from typing import NamedTuple
 from platformdirs import user_cache_path
 
 from consensus_lab.site.sources import PACKAGE
+from consensus_lab.whole_files import write_whole
 
 
 class Product(Enum):
@@ -92,14 +92,8 @@ class Store:
     def put(self, part: Part, key: bytes, made: Made) -> None:
         """Store a part. Other processes see either the old file or the whole new one. Raises OSError."""
         data = marshal.dumps((made.text, dict(made.files), dict(made.words)))
-        file = self._file_of(part)
-        unfinished = file.with_suffix(f".{os.getpid()}")
         self.folder.mkdir(parents=True, exist_ok=True)
-        try:
-            unfinished.write_bytes(key + zlib.compress(data, level=1))
-            unfinished.replace(file)
-        finally:
-            unfinished.unlink(missing_ok=True)
+        write_whole(self._file_of(part), key + zlib.compress(data, level=1))
 
     def _file_of(self, part: Part) -> Path:
         return self.folder / hashlib.sha256(repr(part).encode()).hexdigest()[:32]

@@ -13,11 +13,13 @@ import tempfile
 from collections.abc import Callable
 from pathlib import Path
 
+from platformdirs import user_cache_path
+
 CHECKSUM = ".checksum"
 
 
 def cache_folder() -> Path:
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "consensus-lab")
+    return user_cache_path("consensus-lab", appauthor=False)
 
 
 def cached(folder: Path, fetch: Callable[[Path], Path | str]) -> Path | str:

@@ -34,6 +34,7 @@ def mirror(monkeypatch, tmp_path):
     """The stand-in, with a small Pyodide, on a machine that has no npm, no proxy and an empty cache."""
     monkeypatch.setenv("PATH", str(tmp_path / "no programs"))
     monkeypatch.setenv("XDG_CACHE_HOME", str(tmp_path / "cache"))
+    monkeypatch.setenv("WIN_PD_OVERRIDE_LOCAL_APPDATA", str(tmp_path / "cache"))  # the same for Windows
     monkeypatch.setenv("no_proxy", "*")
     monkeypatch.setattr(pyodide, "PYODIDE", SMALL)
     with stand_in() as server:
