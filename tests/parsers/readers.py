@@ -7,6 +7,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache
+from io import BytesIO
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import NamedTuple
@@ -36,6 +37,7 @@ from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
 from consensus_lab.zookeeper.serve.errors import StoreError
 from consensus_lab.zookeeper.serve.security.sasl import read_users
+from consensus_lab.zookeeper.shell.usage import script_lines, words_of
 from consensus_lab.zookeeper.teaching.requests.events import read_events
 from consensus_lab.zookeeper.teaching.requests.fields import of_frame
 from consensus_lab.zookeeper.teaching.requests.journeys import EXAMPLE, RecordedRequest
@@ -153,6 +155,13 @@ def read_passwords(data: bytes) -> None:
             read_users(path, "Server")
 
 
+def read_script(data: bytes) -> None:
+    with suppress(BadInput):
+        for line in script_lines(BytesIO(data)):
+            assert "\n" not in line
+            words_of(line)
+
+
 def read_class(data: bytes) -> None:
     with TemporaryDirectory() as folder, suppress(BadInput):
         Path(folder, "class.csv").write_bytes(data)
@@ -225,6 +234,9 @@ def serve(data: bytes) -> None:
     assert friend.session_id
 
 
+GARBLED_FOLDER = "\ndataLogDir=HERE/数据\n".encode("gbk")
+SCRIPT = "create /a 'grüß 上'\r\nls /\n"
+
 READERS = {
     "frames": Reader([framed(GREETING) + framed(b"x" * 10)], read_frames),
     "greeting": Reader([GREETING, GREETING[:-1]], read_greeting),
@@ -233,8 +245,9 @@ READERS = {
     "log": Reader([LOG, LOG + bytes(64)], read_log),
     "snapshot": Reader([SNAPSHOT], read_image),
     "packets": Reader(PACKETS, read_packets),
-    "zoo.cfg": Reader([SETTINGS], read_settings),
-    "jaas.conf": Reader([PASSWORDS], read_passwords),
+    "zoo.cfg": Reader([SETTINGS, SETTINGS.decode().encode("utf-16"), SETTINGS + GARBLED_FOLDER], read_settings),
+    "jaas.conf": Reader([PASSWORDS, PASSWORDS.decode().encode("utf-16")], read_passwords),
+    "shell-script": Reader([SCRIPT.encode(), SCRIPT.encode("utf-16")], read_script),
     "class-list": Reader(
         [
             b'Student,ID,Section,Ping (5)\r\nPoints Possible,,,10.00\r\n"Lovelace, Ada",17,A,\r\n',

@@ -15,7 +15,17 @@ from tests.parsers.readers import READERS
 
 pytestmark = pytest.mark.long
 
-OF_TEXT = ("zoo.cfg", "jaas.conf", "class-list", "lecture", "requests.jsonl", "steps.toml", "turn", "stored-run")
+OF_TEXT = (
+    "zoo.cfg",
+    "jaas.conf",
+    "shell-script",
+    "class-list",
+    "lecture",
+    "requests.jsonl",
+    "steps.toml",
+    "turn",
+    "stored-run",
+)
 """Their formats have no lengths."""
 LENGTHS = [-(1 << 31), -2, -1, 0, 1, 4096, 1 << 20, (1 << 31) - 1]
 INTS = st.sampled_from(LENGTHS).map(lambda length: length.to_bytes(4, "big", signed=True))

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import javaproperties
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration import properties
@@ -37,6 +40,17 @@ def config_of(folder: Path, *lines: str, jvmflags: str = "") -> Config:
 def test_a_line_reads_as_in_a_properties_file_of_java(text: str, key: str, value: str) -> None:
     (found,) = parse_properties(text, "zoo.cfg")
     assert (found.key, found.value) == (key, value)
+
+
+PIECES = [*"ab=: \t#!tné\x85", "\n", "\r", "\r\n", "\\\\", "a\\\n", "\\=", "\\ ", "\\t", "\\u00e9", "\\ud83d\\udc18"]
+"""No line consists of one backslash. The two parsers differ on such a line."""
+
+
+@given(st.lists(st.sampled_from(PIECES)).map("".join))
+def test_any_text_reads_as_another_parser_reads_it(text: str) -> None:
+    pairs = javaproperties.loads(text, object_pairs_hook=list)
+    expected = [(properties.trimmed(key), properties.trimmed(value)) for key, value in pairs]
+    assert [(found.key, found.value) for found in parse_properties(text, "zoo.cfg")] == expected
 
 
 def test_comments_and_blank_lines_count_as_lines_only() -> None:

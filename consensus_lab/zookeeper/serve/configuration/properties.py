@@ -2,6 +2,8 @@
 
 This module does not depend on the meaning of any key. It differs from Java in one respect: on Windows, a path with
 single backslashes is taken literally. Java would read them as escapes, and put the data into the wrong folder.
+
+No library does the parsing, because the servers of the pytest fixtures run with only pytest and kazoo installed.
 """
 
 from __future__ import annotations
