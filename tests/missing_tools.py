@@ -7,7 +7,7 @@ from typing import NoReturn
 
 import pytest
 
-TOOLS = ("psutil", "pytest_timeout", "selenium", "xdist")
+TOOLS = ("pytest_timeout", "selenium", "xdist")
 """Modules by which we recognize that the extra `test` is installed."""
 ADVICE = """\
 The tests of consensus_lab itself need tools that this Python lacks:

@@ -209,7 +209,7 @@ def require_tools(sources: Path) -> None:
             "or from a package that was installed from it"
         )
     if not all(map(importlib.util.find_spec, ("material", "mkdocs"))):
-        raise BuildFailed(f"building the site needs mkdocs-material: {command_to_install('mkdocs-material>=9.6')}")
+        raise BuildFailed(f"building the site needs mkdocs-material: {command_to_install('mkdocs-material>=9.7.7')}")
 
 
 def refuse_unfit(target: Path, sources: Path) -> None:

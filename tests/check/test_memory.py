@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-import os
 import shlex
+import sys
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
+import psutil
 import pytest
 from click.testing import CliRunner, Result
 
@@ -57,7 +59,7 @@ def test_the_lowest_limit_of_a_container_counts(
         (tmp_path / name).write_text(f"{text}\n" if text else "", encoding="utf-8")
     monkeypatch.setattr(memory, "_OWN_CGROUPS", tmp_path / "groups")
     monkeypatch.setattr(memory, "_CGROUP_FOLDER", tmp_path)
-    monkeypatch.setattr(memory, "_physical_memory", lambda: 8 * GIGABYTE)
+    monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(total=8 * GIGABYTE))
     assert memory.machine_memory() == expected * GIGABYTE
 
 
@@ -65,20 +67,21 @@ def test_this_system_tells_its_memory_and_our_part_of_it() -> None:
     assert MEGABYTE < memory.memory_in_use() < (memory.machine_memory() or 0)
 
 
-def test_windows_is_asked_for_its_physical_memory(monkeypatch: pytest.MonkeyPatch) -> None:
-    def get_memory_status(status: Any) -> int:
-        assert int.from_bytes(status[:4], "little") == len(status) == 64
-        status[8:16] = (16 * GIGABYTE).to_bytes(8, "little")
-        return 1
+def test_on_macos_the_footprint_counts(monkeypatch: pytest.MonkeyPatch) -> None:
+    def get_usage(_pid: int, _version: int, usage: Any) -> int:
+        usage[72:80] = (16 * GIGABYTE).to_bytes(8, "little")
+        return 0
 
-    monkeypatch.delattr(os, "sysconf", raising=False)
-    monkeypatch.setattr(memory, "_windows_function", {"GlobalMemoryStatusEx": get_memory_status}.get)
-    assert memory._physical_memory() == 16 * GIGABYTE
+    monkeypatch.setattr(memory, "sys", type("Sys", (), {"platform": "darwin"}))
+    monkeypatch.setattr(memory, "_macos_function", {"proc_pid_rusage": get_usage}.get)
+    assert memory.memory_in_use() == 16 * GIGABYTE
 
 
 def test_a_browser_has_no_known_memory(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(memory, "sys", type("Sys", (), {"platform": "emscripten"}))
+    monkeypatch.setitem(sys.modules, "psutil", None)  # Importing it fails there.
     assert memory.usable_megabytes() is None
+    assert memory.memory_in_use() == 0
 
 
 # -- check -------------------------------------------------------------------------------------------------------------

@@ -25,7 +25,7 @@ LIVE = (
     "tests/zookeeper/teaching/visit/test_lock_visit.py",
     *(f"tests/compatibility/live/{name}.py" for name in ("course", "servers", "solutions")),
 )
-FOR_TESTS = ("colorama", "numpy", "psutil", "pytest-timeout", "pytest-xdist", "mkdocs-material", "selenium")
+FOR_TESTS = ("colorama", "javaproperties", "numpy", "pytest-timeout", "pytest-xdist", "mkdocs-material", "selenium")
 FOR_WINE = ("cramjam==2.8.1", "cryptography==42.0.5")  # later ones need a library that Wine 8 lacks
 PROGRAMS = {"wine": "apt install wine wine64", "micromamba": "it brings the Python; see conda-forge.org"}
 

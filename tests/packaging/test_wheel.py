@@ -161,7 +161,7 @@ from kazoo.client import KazooClient
 
 
 def test_the_libraries_of_the_course_are_absent():
-    assert not any(map(find_spec, ["click", "hypothesis", "numpy", "platformdirs", "polib", "rich"]))
+    assert not any(map(find_spec, ["click", "hypothesis", "numpy", "platformdirs", "polib", "psutil", "rich"]))
 
 
 @pytest.mark.parametrize("fixture", ["zookeeper", "zookeeper_ensemble"])
@@ -169,6 +169,7 @@ def test_a_session_expires(request, fixture):
     servers = request.getfixturevalue(fixture)
     zk = KazooClient(servers.hosts, timeout=60, command_retry={"max_tries": -1})
     zk.start(120)
+    assert "os.memory.max=" in zk.command(b"envi")
     zk.create("/mine", ephemeral=True)
     servers.expire_session(zk)
     assert zk.retry(zk.exists, "/mine") is None

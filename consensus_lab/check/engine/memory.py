@@ -14,8 +14,6 @@ USABLE_SHARE = 0.75
 SPARE_MEGABYTES = 20
 """How much a search may add to the memory that an earlier search has left behind in its process."""
 
-_STATM = Path("/proc/self/statm")
-"""Linux's figures on the memory of this process. The second one is the number of resident pages."""
 _OWN_CGROUPS = Path("/proc/self/cgroup")
 """The control groups of this process on Linux, with which a container limits it. A line is ID:CONTROLLERS:PATH."""
 _CGROUP_FOLDER = Path("/sys/fs/cgroup")
@@ -36,32 +34,10 @@ def machine_memory() -> int | None:
     """Return the bytes of physical memory, or a container's limit if that is lower. None if the system doesn't tell."""
     if sys.platform == "emscripten":  # A browser does not reveal how much a page may use.
         return None
-    sizes = [_physical_memory(), *_limits_of_cgroups()]
+    import psutil  # The browser lacks this package.
+
+    sizes = [psutil.virtual_memory().total, *_limits_of_cgroups()]
     return min((size for size in sizes if size > 0), default=None)
-
-
-def _physical_memory() -> int:
-    """Return the bytes of physical memory, or a number below 1 if they are unknown."""
-    if not hasattr(os, "sysconf"):
-        return _physical_memory_on_windows()
-    try:
-        return os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
-    except (ValueError, OSError):
-        return 0
-
-
-def _physical_memory_on_windows() -> int:
-    get_memory_status = _windows_function("GlobalMemoryStatusEx")
-    if get_memory_status is None:
-        return 0
-    import ctypes
-
-    # The structure MEMORYSTATUSEX has 64 bytes. The caller writes that size into the first four, and the physical
-    # memory is the number of 64 bits at byte 8.
-    size = 64
-    status = ctypes.create_string_buffer(size.to_bytes(4, "little"), size)
-    get_memory_status(status)
-    return int.from_bytes(status.raw[8:16], "little")
 
 
 def _limits_of_cgroups() -> Iterator[int]:
@@ -95,22 +71,13 @@ def _text_of(file: Path) -> str:
 
 
 def memory_in_use() -> int:
-    """Return the bytes that this process uses, or 0 if the system does not tell.
+    """Return the bytes that this process uses, or 0 in a browser, which does not tell."""
+    if sys.platform == "emscripten":
+        return 0
+    import psutil  # The browser lacks this package.
 
-    Linux, macOS and Windows report the present use. Other systems report only the maximum so far.
-    """
-    try:
-        import resource
-    except ImportError:  # not a Unix
-        return _memory_in_use_on_windows()
-    statm = _text_of(_STATM)
-    if statm:
-        resident_pages = int(statm.split()[1])
-        return resident_pages * resource.getpagesize()
-    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    if sys.platform == "darwin":
-        return _footprint_on_macos() or peak
-    return peak * 1024  # Only macOS counts it in bytes.
+    footprint = _footprint_on_macos() if sys.platform == "darwin" else 0
+    return footprint or psutil.Process().memory_info().rss
 
 
 def _footprint_on_macos() -> int:
@@ -129,38 +96,6 @@ def _footprint_on_macos() -> int:
     usage = ctypes.create_string_buffer(96)
     get_usage(os.getpid(), version, usage)
     return int.from_bytes(usage.raw[72:80], "little")
-
-
-def _memory_in_use_on_windows() -> int:
-    """Return the size of this process's working set."""
-    get_memory_info = _windows_function("K32GetProcessMemoryInfo")
-    if get_memory_info is None:
-        return 0
-    import ctypes
-
-    # The structure PROCESS_MEMORY_COUNTERS has two numbers of 32 bits, followed by eight of the type size_t. The
-    # working set is the second of those eight.
-    header_bytes = 8
-    size_t_bytes = ctypes.sizeof(ctypes.c_size_t)
-    counters = ctypes.create_string_buffer(header_bytes + 8 * size_t_bytes)
-    this_process = ctypes.c_void_p(-1)
-    get_memory_info(this_process, counters, len(counters))
-    start = header_bytes + size_t_bytes
-    return int.from_bytes(counters.raw[start : start + size_t_bytes], "little")
-
-
-# -- the functions of the systems --------------------------------------------------------------------------------------
-
-
-def _windows_function(name: str) -> Callable[..., int] | None:
-    """Return a function of Windows's kernel32, or None elsewhere, for example in a browser."""
-    try:
-        import ctypes
-
-        function: Callable[..., int] = getattr(vars(ctypes)["windll"].kernel32, name)
-    except (ImportError, KeyError):
-        return None
-    return function
 
 
 @cache

@@ -18,6 +18,9 @@ from contextlib import suppress
 from importlib.metadata import PackageNotFoundError, distribution, requires
 from pathlib import Path
 
+from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
+
 from consensus_lab import __version__
 from consensus_lab.grading.handing_out import unused_files
 from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, is_secret, lessons
@@ -27,10 +30,8 @@ from consensus_lab.scenarios.user_files import read_text
 
 WHEEL = f"consensus_lab-{__version__}-py3-none-any.whl"  # pip reads the name, so it cannot be chosen
 WHEEL_DESCRIPTION = "Wheel-Version: 1.0\nGenerator: consensus-lab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
-EXTRA = re.compile(r";.*\bextra\b")
-"""Matches the marker of an optional dependency, as in ``uvloop; extra == "fast"``."""
-REQUIRED = re.compile(r"^Requires-Dist: (?!.*;.*\bextra\b).*\n", re.MULTILINE)
-"""Matches a line of a wheel's METADATA that names a dependency which is not optional."""
+REQUIRES = "Requires-Dist: "
+"""How each line of a wheel's METADATA begins that names a dependency."""
 OLDEST_PYTHON = 11
 """The minor version of the oldest Python 3 that this package supports."""
 EXECUTABLES = ("setup.sh", "run_autograder")
@@ -131,11 +132,11 @@ def wheel(*own: Lesson) -> bytes:
 
 def _with_pinned_dependencies(metadata: str) -> str:
     """Replace the required dependencies in a wheel's METADATA with exact versions. The optional ones stay."""
-    without_required = REQUIRED.sub("", metadata)
+    lines = metadata.splitlines(keepends=True)
+    kept = [line for line in lines if not line.startswith(REQUIRES) or _is_optional(line[len(REQUIRES) :].strip())]
     # The new lines go above the first optional dependency.
-    before_optional, _, rest = without_required.partition("Requires-Dist: ")
-    pinned = "".join(f"Requires-Dist: {requirement}\n" for requirement in requirements())
-    return f"{before_optional}{pinned}Requires-Dist: {rest}"
+    pinned = "".join(f"{REQUIRES}{requirement}\n" for requirement in requirements())
+    return "".join(kept).replace(REQUIRES, pinned + REQUIRES, 1)
 
 
 def _digest(data: bytes) -> str:
@@ -155,7 +156,7 @@ def requirements() -> Iterator[str]:
     range of versions instead.
     """
     for declared in _declared_dependencies():
-        name = re.split(r"[^\w.-]", declared)[0]  # "click" from "click>=8.1"
+        name = Requirement(declared).name
         if name in ONLY_FOR_THE_SITE:
             continue
         try:
@@ -164,10 +165,11 @@ def requirements() -> Iterator[str]:
             yield declared
             continue
         pinned = f"{name}=={installed.version}"
-        python_range = str(installed.metadata.get_all("Requires-Python"))
-        lower_bound = re.search(r">=\s*3\.(\d+)", python_range)
-        if lower_bound and int(lower_bound[1]) > OLDEST_PYTHON:
-            needed_python = f"3.{lower_bound[1]}"
+        supported = SpecifierSet(",".join(installed.metadata.get_all("Requires-Python", [])))
+        # Ask about a late release of each Python, because a library may exclude the first few.
+        minors = [minor for minor in range(OLDEST_PYTHON, 100) if f"3.{minor}.99" in supported]
+        if minors and minors[0] > OLDEST_PYTHON:
+            needed_python = f"3.{minors[0]}"
             yield f'{pinned}; python_version >= "{needed_python}"'
             yield f'{declared}; python_version < "{needed_python}"'
         else:
@@ -183,7 +185,12 @@ def _declared_dependencies() -> list[str]:
         if project["name"] == "consensus-lab":
             return list(project["dependencies"])
     recorded = requires("consensus-lab") or []
-    return [dependency for dependency in recorded if not EXTRA.search(dependency)]
+    return [dependency for dependency in recorded if not _is_optional(dependency)]
+
+
+def _is_optional(dependency: str) -> bool:
+    """Return whether a dependency belongs to an extra, as ``uvloop; extra == "fast"`` does."""
+    return "extra ==" in str(Requirement(dependency).marker)
 
 
 def _package_with(course: Iterable[Lesson]) -> dict[str, bytes]:

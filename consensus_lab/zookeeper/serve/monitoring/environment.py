@@ -1,4 +1,7 @@
-"""The lines of ``envi`` about this machine, under Apache's keys. Keys about Java get the matching values of Python."""
+"""The lines of ``envi`` about this machine, under Apache's keys. Keys about Java get the matching values of Python.
+
+This module can't use psutil, because the servers of the pytest fixtures run with only pytest and kazoo installed.
+"""
 
 from __future__ import annotations
 

@@ -7,18 +7,17 @@ Needs the package prometheus-client from the extra `metrics`. (Apache: Prometheu
 from __future__ import annotations
 
 import gc
-import mmap
 import platform
 import sys
 import threading
 import time
 from collections.abc import Iterable, Mapping
 
+import psutil
 from prometheus_client import CollectorRegistry, ProcessCollector, generate_latest
 from prometheus_client.metrics_core import GaugeMetricFamily, Metric, SummaryMetricFamily, UnknownMetricFamily
 from prometheus_client.registry import Collector
 
-from consensus_lab.zookeeper.serve.monitoring.environment import peak_memory, sysconf_bytes
 from consensus_lab.zookeeper.serve.monitoring.http import Request, Response
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics, Summary
 
@@ -101,8 +100,8 @@ class JvmMetrics(Collector):
 
     def collect(self) -> Iterable[Metric]:
         """Yield this process's memory, threads, modules and garbage collections, under the names of a JVM's metrics."""
-        used = resident_bytes()
-        physical = sysconf_bytes("SC_PHYS_PAGES")
+        used = psutil.Process().memory_info().rss
+        physical = psutil.virtual_memory().total
         yield _labeled_gauge("jvm_memory_bytes_used", "area", {"heap": used, "nonheap": 0})
         yield _labeled_gauge("jvm_memory_bytes_committed", "area", {"heap": used, "nonheap": 0})
         yield _labeled_gauge("jvm_memory_bytes_max", "area", {"heap": physical, "nonheap": -1})
@@ -136,13 +135,3 @@ class JvmMetrics(Collector):
             self._gc_began = time.perf_counter()
         else:
             self._gc_seconds[info["generation"]] += time.perf_counter() - self._gc_began
-
-
-def resident_bytes() -> int:
-    """Return the memory that this process uses now, or its peak if the system does not report the current value."""
-    try:
-        with open("/proc/self/statm", encoding="ascii") as file:
-            resident_pages = int(file.read().split()[1])
-    except OSError:
-        return peak_memory()
-    return resident_pages * mmap.PAGESIZE
