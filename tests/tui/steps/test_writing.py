@@ -131,17 +131,17 @@ async def test_typing_indents_pastes_undoes_and_saves_each_key_and_other_changes
 
 @on_screen
 async def test_a_rule_with_stray_bytes_is_shown_edited_and_tested() -> None:
-    start(LESSON, FILE.parent)
+    book = start(LESSON, FILE.parent)
     comment = "# 记住投票"
     method = RIGHT.replace("\n", f"  {comment}\n", 1)
-    FILE.write_bytes(with_method(LESSON.read("exercise.py"), LESSON, STEP.exercise, method).encode("gbk"))
+    book.exercise.write_bytes(with_method(book.text, LESSON, STEP.exercise, method).encode("gbk"))
     async with in_editor() as learner:
         learner.screen.action_edit()
         shown = await learner.press("end", "enter", *"# new", "ctrl+r")
         assert "def count_vote" in shown
         assert PASSES in await learner.wait()
-    assert comment.encode("gbk") in FILE.read_bytes()
-    assert b"# new" in FILE.read_bytes()
+    assert comment.encode("gbk") in book.exercise.read_bytes()
+    assert "# new" in book.text
 
 
 @on_screen
