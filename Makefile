@@ -34,7 +34,8 @@ help:
 	@echo "make book      the same, with the chapters of each language as a PDF"
 	@echo "make bench     time the screen, the simulator, the checker and the network"
 	@echo "make fuzz      feed the server's readers any bytes, for ten minutes (ARGS: seconds, readers)"
-	@echo "make release   record a release, and begin the next version (COMMIT: the release's; NEXT: the next version)"
+	@echo "make release   record a release's names, commands, stories and samples of stored data, and begin the next version"
+	@echo "                                                       (COMMIT: the release's; NEXT: the next version)"
 
 lab: ready
 	@$(BIN)/consensus-lab play $(ARGS)
