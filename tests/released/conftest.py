@@ -1,4 +1,4 @@
-"""The lessons in the folders of the releases are students': their tests are run by test_programs.py."""
+"""The lessons in the folders of the releases are students': their tests are run by test_folders.py."""
 
 from pathlib import Path
 

@@ -1,11 +1,16 @@
-"""The releases, their commits, and their files as git history has them."""
+"""The releases, their commits, their files as git history has them, and the samples that they have written."""
 
+import json
+import lzma
 import subprocess
 from functools import cache
 from pathlib import Path
 from tempfile import TemporaryDirectory
+from typing import Any
 
 REPO = Path(__file__).resolve().parents[2]
+SAMPLES_FILE = "samples.json.xz"
+ANCHORS_FILE = "anchors.json.xz"
 
 COMMITS = {
     "0.1.0": "8fc0a9f",
@@ -32,6 +37,12 @@ def releases_since(first: str) -> list[str]:
     return releases[releases.index(first) :]
 
 
+def stored_by_release(file_name: str) -> dict[str, Any]:
+    """The contents of this compressed file, for each release whose folder has one."""
+    files = {release: Path(__file__).with_name(release) / file_name for release in COMMITS}
+    return {release: json.loads(lzma.decompress(file.read_bytes())) for release, file in files.items() if file.exists()}
+
+
 def _git(commit: str, *words: str) -> bytes:
     """Raises LookupError if git fails, which it does in a clone without this commit."""
     done = subprocess.run(["git", "-C", REPO, *words], capture_output=True, check=False)
@@ -41,9 +52,13 @@ def _git(commit: str, *words: str) -> bytes:
 
 
 @cache
-def files_of(commit: str) -> list[str]:
-    """The paths of all files of a commit. Raises LookupError."""
-    return _git(commit, "ls-tree", "-r", "--name-only", commit).decode().splitlines()
+def files_of(commit: str) -> dict[str, str]:
+    """The hash of each file of a commit, by its path. Raises LookupError."""
+    hashes = {}
+    for line in _git(commit, "ls-tree", "-r", commit).decode().splitlines():
+        details, _, path = line.partition("\t")
+        hashes[path] = details.split()[-1]
+    return hashes
 
 
 @cache

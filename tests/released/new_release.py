@@ -6,6 +6,7 @@ OLDEST_PYTHON is an interpreter of the oldest supported version, which has the p
 code answers its questions before the first file is written.
 """
 
+import lzma
 import os
 import re
 import shutil
@@ -18,12 +19,12 @@ from typing import NamedTuple
 from consensus_lab.migrations.archives import archive_file
 from consensus_lab.scenarios.releases import current_release, release_number
 from tests.released import lecture_anchors, sheet_digests, story_archives
-from tests.released.history import REPO, source_of
+from tests.released.history import ANCHORS_FILE, REPO, SAMPLES_FILE, source_of
 from tests.released.new_version import begin_version
 
 HERE = Path(__file__).parent
 RECORDS = Path("tests", "released")
-ANCHORS = Path("consensus_lab", "migrations", "lecture_anchors.txt")
+LECTURE_ANCHORS = Path("consensus_lab", "migrations", "lecture_anchors.txt")
 EXAMPLE = "make release COMMIT=1234abcd NEXT=1.2.0"
 WITHDRAWN_HEADING = """\
 # What the latest release offered, and we have removed on purpose. Write each entry as the failing test prints it.
@@ -94,9 +95,15 @@ def record(release: Release, next_version: str, python: str) -> None:
     records[sheet_digests.FILE_NAME] = printed_by(release, python, "sheet_digests.py")
     anchors = printed_by(release, python, "lecture_anchors.py")
     stories = story_archives.surveyed(release.commit)
+    print("Having it write samples of stored data, and build its site", flush=True)
+    samples = {
+        SAMPLES_FILE: printed_by(release, sys.executable, "samples.py"),
+        ANCHORS_FILE: printed_by(release, sys.executable, "site_anchors.py"),
+    }
 
-    print("Writing its records and the archive of its stories", flush=True)
+    print("Storing its records, its samples and the archive of its stories", flush=True)
     replace_promises(REPO, records)
+    store_samples(REPO / RECORDS / release.version, samples)
     story_archives.store(release.version, stories)
     add_to_tables(REPO, release, story_archives.digest_of(release.version), anchors)
 
@@ -106,8 +113,8 @@ def record(release: Release, next_version: str, python: str) -> None:
 
 def printed_by(release: Release, python: str, script: str, *arguments: str) -> str:
     """Run a script of this folder with the release's package instead of today's."""
-    source = source_of(release.commit).name
-    environment = os.environ | {"PYTHONPATH": source, "PYTHONUTF8": "1"}
+    folders = [source_of(release.commit).name, str(REPO)]  # The first has the package, and the second has the tests.
+    environment = os.environ | {"PYTHONPATH": os.pathsep.join(folders), "PYTHONUTF8": "1"}
     environment |= {"CONSENSUS_LAB_COURSE_FIRST": "1", "CONSENSUS_LAB_LANG": "en"}
     command = [python, "-P", str(HERE / script), *arguments]
     return subprocess.check_output(command, env=environment, encoding="utf-8")
@@ -122,12 +129,18 @@ def replace_promises(repository: Path, records: dict[str, str]) -> None:
     _write(folder / "withdrawn.txt", WITHDRAWN_HEADING)
 
 
+def store_samples(folder: Path, samples: dict[str, str]) -> None:
+    folder.mkdir(exist_ok=True)
+    for name, text in samples.items():
+        (folder / name).write_bytes(lzma.compress(text.encode()))
+
+
 def add_to_tables(repository: Path, release: Release, story_digest: str, anchors: str) -> None:
     """Enter the release in the history, the digests of the stories and the lectures' anchors."""
     _add_entry(repository / RECORDS / "history.py", "COMMITS", release.version, release.commit)
     _add_entry(repository / RECORDS / "test_story_archives.py", "DIGESTS", release.version, story_digest)
 
-    anchor_table = repository / ANCHORS
+    anchor_table = repository / LECTURE_ANCHORS
     _write(anchor_table, lecture_anchors.merged(anchor_table.read_text("utf-8"), anchors))
 
 
@@ -150,7 +163,10 @@ def remaining_tasks(repository: Path, release: Release) -> list[str]:
         f"{RECORDS / release.version}, and add a test that opens the sample."
     ]
     if _git(repository, "diff", "--name-only", release.commit, "--", "consensus_lab/*.lecture"):
-        tasks.append(f"Lectures have changed since {release.commit}. If a slide has moved, correct it in {ANCHORS}.")
+        tasks.append(
+            f"Lectures have changed since {release.commit}. If a slide has moved, correct its number in "
+            f"{LECTURE_ANCHORS}."
+        )
     return [*tasks, "Run `make test-all ARGS=tests/released`, and commit the result."]
 
 

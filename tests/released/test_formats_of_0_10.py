@@ -18,11 +18,15 @@ LESSON = "01_two_phase_commit"
 
 
 @pytest.mark.long
-def test_a_sheet_of_edition_7_is_made_again_and_the_runs_of_its_key_go_as_they_say(tmp_path: Path):
+def test_a_sheet_of_edition_7_is_made_again(tmp_path: Path):
     kinds = ("three-outcomes", "break-the-rule")
     assert invoke("problems", *kinds, "--seed", "kept", "--edition", "7", "--out", str(tmp_path)).exit_code == 0
     for name in ("sheets/sheet.md", "key/sheet.md"):
         assert (tmp_path / name).read_text("utf-8") == (STORED / "sheets" / name).read_text("utf-8")
+
+
+@pytest.mark.long
+def test_the_runs_in_an_answer_key_go_as_they_say():
     runs = sorted(KEY.glob("runs/*.txt"))
     assert runs
     assert [file.name for file in runs if load_scenario(str(file)).perform().failure] == []

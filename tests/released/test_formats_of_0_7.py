@@ -43,14 +43,6 @@ def test_a_lecture_of_format_4_is_played_with_its_turn():
 
 
 @pytest.mark.long
-def test_a_sheet_of_edition_4_and_its_key_are_made_again_word_for_word(tmp_path: Path):
-    kinds = ("read-in-a-partition", "which-write-survives", "after-the-startup")
-    assert invoke("problems", *kinds, "--seed", "kept", "--edition", "4", "--out", str(tmp_path)).exit_code == 0
-    for name in ("sheets/sheet.md", "key/sheet.md"):
-        assert (tmp_path / name).read_text("utf-8") == (STORED / "sheets" / name).read_text("utf-8")
-
-
-@pytest.mark.long
 def test_the_runs_in_an_answer_key_go_as_they_say():
     files = sorted(STORED.glob("sheets/key/runs/*.txt"))
     assert files

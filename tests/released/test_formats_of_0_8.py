@@ -20,7 +20,6 @@ from consensus_lab.turns.files import load_turn
 from consensus_lab.turns.slides import TurnSlide
 from consensus_lab.zookeeper.teaching.recordings.merging import merge
 from consensus_lab.zookeeper.teaching.recordings.recording import read_recordings
-from tests.cli.test_commands import invoke
 
 RELEASE = "0.8.0"
 STORED = Path(__file__).parent / RELEASE
@@ -28,11 +27,7 @@ LESSON = find_lesson("two-phase-commit")
 
 
 @pytest.mark.long
-def test_a_sheet_of_edition_5_is_made_again_and_the_runs_of_its_key_go_as_they_say(tmp_path: Path):
-    kinds = ("read-in-a-partition", "who-wins", "after-the-startup")
-    assert invoke("problems", *kinds, "--seed", "kept", "--edition", "5", "--out", str(tmp_path)).exit_code == 0
-    for name in ("sheets/sheet.md", "key/sheet.md"):
-        assert (tmp_path / name).read_text("utf-8") == (STORED / "sheets" / name).read_text("utf-8")
+def test_the_runs_in_an_answer_key_go_as_they_say():
     runs = sorted(STORED.glob("sheets/key/runs/*.txt"))
     assert runs
     assert [file.name for file in runs if load_scenario(str(file)).perform().failure] == []

@@ -26,11 +26,7 @@ PATH = json.loads((STORED / "path.json").read_bytes())
 
 
 @pytest.mark.long
-def test_a_sheet_of_edition_6_is_made_again_and_the_runs_of_its_key_go_as_they_say(tmp_path: Path):
-    kinds = ("read-in-a-partition", "who-wins", "after-the-startup")
-    assert invoke("problems", *kinds, "--seed", "kept", "--edition", "6", "--out", str(tmp_path)).exit_code == 0
-    for name in ("sheets/sheet.md", "key/sheet.md"):
-        assert (tmp_path / name).read_text("utf-8") == (STORED / "sheets" / name).read_text("utf-8")
+def test_the_runs_in_an_answer_key_go_as_they_say():
     runs = sorted(STORED.glob("sheets/key/runs/*.txt"))
     assert runs
     assert [file.name for file in runs if load_scenario(str(file)).perform().failure] == []

@@ -1,101 +1,120 @@
-"""What programs imported from a released version is still there, and takes the same arguments."""
+"""The public names of the latest release are still there and take the same arguments, unless they are withdrawn."""
 
 import importlib
 import inspect
 import re
-from collections import defaultdict
+from collections.abc import Iterator
+from inspect import Parameter, Signature
 from typing import Any
-from unittest.mock import patch
 
 import pytest
 
-from consensus_lab.check.linearizability import MODELS
-from consensus_lab.zookeeper.wire.opcodes import OpCode
-from tests.released.conftest import RELEASES
+from tests.released.history import LAST_RELEASE, REPO
 from tests.released.record import members_of
+from tests.released.withdrawn import ADVICE, lines_of, withdrawn
 
-RESULTS = {"Failure", "Finding"}
-"""Only the package makes these: their fields can be read by the old names, which is enough."""
-
-
-def recorded() -> dict[str, list[str]]:
-    """The lines of all releases, by the package that they are about."""
-    files = (file for release in RELEASES for file in release.glob("*.txt") if file.stem in ("names", "modules"))
-    found = defaultdict(list)
-    for line in sorted({line for file in files for line in file.read_text("utf-8").splitlines()}):
-        found[".".join(line.split()[0].split(".")[:2])].append(line)
-    return found
+BY_POSITION = (Parameter.POSITIONAL_ONLY, Parameter.POSITIONAL_OR_KEYWORD)
+COLLECTING = (Parameter.VAR_POSITIONAL, Parameter.VAR_KEYWORD)
 
 
-RECORDED = recorded()
+def imported(module: str, name: str) -> Any:
+    """The module, or this name in it. None if it is gone."""
+    try:
+        found = importlib.import_module(module)
+    except ModuleNotFoundError:
+        return None
+    return getattr(found, name, None) if name else found
 
 
-@pytest.mark.parametrize("package", RECORDED)
-def test_each_name_can_be_imported_and_takes_the_same_arguments(package: str):
-    for line in RECORDED[package]:
-        try:
-            is_kept(line)
-        except (AssertionError, ImportError) as error:
-            error.add_note(f"released as: {line}")
-            raise
+def lost_names(lines: list[str]) -> Iterator[str]:
+    """The lines are those of names.txt."""
+    for line in lines:
+        module, name, parameters = re.fullmatch(r"(\S+) ?(\w*)(.*)", line).groups()
+        found = imported(module, name)
+        if found is None:
+            yield f"{module}: {name or module}"
+        elif parameters:
+            for parameter in broken_parameters(signature_from(parameters), inspect.signature(found)):
+                yield f"{module}: {name}({parameter}=)"
 
 
-def is_kept(line: str) -> None:
-    module, name, signature = re.fullmatch(r"(\S+)(?: (\w+)(.*))?", line).groups()
-    found: dict[str, Any] = {}
-    exec(f"from {module} import {name}" if name else f"import {module}", found)
-    if name in RESULTS:
-        assert set(re.findall(r"\w+", signature)) <= set(dir(found[name])) | set(found[name].__dataclass_fields__)
-    elif signature:
-        exec(f"def recorded{signature}: pass", found)
-        accepts(inspect.signature(found[name]), inspect.signature(found["recorded"]))
+def lost_members(lines: list[str]) -> Iterator[str]:
+    """The lines are those of members.txt. A class that is gone as a whole is one of the lost names."""
+    for module, name, *members in map(str.split, lines):
+        found = imported(module, name)
+        if found is not None:
+            for member in set(members) - members_of(found):
+                yield f"{module}: {name}.{member}"
 
 
-def accepts(now: inspect.Signature, before: inspect.Signature) -> None:
-    """Whatever could be passed can be passed still: by position, by name, or not at all. `_names` are private."""
-    now, before = (
-        each.replace(parameters=[one for name, one in each.parameters.items() if not name.startswith("_")])
-        for each in (now, before)
-    )
-    required = {
-        name for name, one in now.parameters.items() if one.default is one.empty and one.kind.value in (0, 1, 3)
-    }
-    optional = {name for name, one in before.parameters.items() if one.default is not one.empty}
-    assert not required & optional, "it had a default"
-    assert required <= set(before.parameters), "it was not needed"
-    positional = [name for name, one in before.parameters.items() if one.kind.value < 2]
-    assert [name for name, one in now.parameters.items() if one.kind.value < 2][: len(positional)] == positional
-    if not any(one.kind is one.VAR_KEYWORD for one in now.parameters.values()):
-        assert set(before.parameters) <= set(now.parameters)
+def signature_from(parameters: str) -> Signature:
+    names: dict[str, Any] = {}
+    exec(f"def recorded{parameters}: pass", names)
+    return inspect.signature(names["recorded"])
 
 
-def test_each_public_class_still_has_its_methods_and_fields():
-    files = [file for release in RELEASES for file in release.glob("members.txt")]
-    lines = [line for file in files for line in file.read_text("utf-8").splitlines()]
-    assert lines
-    lost = {
-        f"{module}.{name}": set(members) - members_of(getattr(importlib.import_module(module), name))
-        for module, name, *members in map(str.split, lines)
-    }
-    assert {name: members for name, members in lost.items() if members} == {}
+def broken_parameters(before: Signature, now: Signature) -> set[str]:
+    """Those that a caller can no longer pass by position, pass by name, or leave out. `_names` are private."""
+    old = {name: each for name, each in before.parameters.items() if not name.startswith("_")}
+    new = {name: each for name, each in now.parameters.items() if not name.startswith("_")}
+    positional = [name for name in old if old[name].kind in BY_POSITION]
+    broken = {name for name in positional if name not in new}
+
+    old_order = [name for name in positional if name in new]  # Withdrawing one of them moves the later ones up.
+    new_order = [name for name in new if new[name].kind in BY_POSITION]
+    for position, name in enumerate(old_order):
+        if new_order[position : position + 1] != [name]:
+            broken.add(name)
+
+    takes_any_keyword = any(each.kind is Parameter.VAR_KEYWORD for each in new.values())
+    if not takes_any_keyword:
+        broken |= old.keys() - new.keys()
+
+    for name, parameter in new.items():
+        was_required = name in old and _is_required(old[name])
+        if _is_required(parameter) and not was_required:
+            broken.add(name)
+    return broken
 
 
-def test_importing_an_old_submodule_does_not_hide_the_function_of_the_same_name():
-    is_kept("consensus_lab.zookeeper.simulation.cast")
-    is_kept("consensus_lab.zookeeper.simulation cast(clients=...)")
+def _is_required(parameter: Parameter) -> bool:
+    return parameter.default is Parameter.empty and parameter.kind not in COLLECTING
 
 
-def test_a_star_imports_everything_from_an_old_path():
-    found: dict[str, Any] = {}
-    exec("from consensus_lab.zookeeper.opcodes import *", found)
-    assert found["OpCode"] is OpCode
+def test_exactly_the_withdrawn_names_are_gone():
+    lost = {*lost_names(lines_of("names.txt")), *lost_members(lines_of("members.txt"))}
+    listed = {entry for entry in withdrawn() if not entry.startswith("consensus-lab")}
+    assert lost == listed, ADVICE
 
 
-def test_the_table_of_models_can_be_changed_like_the_dictionary_that_it_was():
-    before = MODELS.copy()
-    with patch.dict(MODELS, mine=MODELS["kv"]):
-        del MODELS["znode"]
-        assert set(MODELS) ^ set(before) == {"mine", "znode"}
-        assert "znode" not in MODELS
-        assert (MODELS | {"more": None})["mine"] is before["kv"]
-    assert dict(MODELS) == before
+def test_the_upgrade_notes_name_all_that_is_withdrawn():
+    since_the_release = (REPO / "CHANGELOG.md").read_text("utf-8").partition(f"\n## {LAST_RELEASE}\n")[0]
+    notes = since_the_release.partition("\n### Upgrade notes\n")[2].partition("\n### ")[0]
+    names = {entry.partition(": ")[2] for entry in withdrawn()}
+    assert sorted(name for name in names if f"`{name}`" not in notes) == []
+
+
+def test_a_lost_module_name_or_member_is_noticed():
+    names = ["consensus_lab.gone", "consensus_lab.kernel Gone", "consensus_lab.kernel.quorum Weighted(weights, gone)"]
+    assert list(lost_names(names)) == [
+        "consensus_lab.gone: consensus_lab.gone",
+        "consensus_lab.kernel: Gone",
+        "consensus_lab.kernel.quorum: Weighted(gone=)",
+    ]
+    assert list(lost_members(["consensus_lab.kernel Append gone record"])) == ["consensus_lab.kernel: Append.gone"]
+
+
+@pytest.mark.parametrize(
+    ("now", "broken"),
+    [
+        ("(a, b=..., new=..., *, c=..., _private)", set()),
+        ("(a, b=..., **keywords)", set()),
+        ("(a, b=...)", {"c"}),
+        ("(b=..., **keywords)", {"a"}),
+        ("(a, b, *, c=...)", {"b"}),
+        ("(a, *, b=..., c=...)", {"b"}),
+        ("(a, b=..., *, c=..., new)", {"new"}),
+    ],
+)
+def test_a_parameter_that_breaks_a_caller_is_noticed(now: str, broken: set[str]):
+    assert broken_parameters(signature_from("(a, b=..., *, c=...)"), signature_from(now)) == broken

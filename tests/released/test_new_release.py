@@ -1,5 +1,6 @@
 """The parts of `make release`. The other tests in this folder check what it has recorded."""
 
+import re
 import runpy
 import shutil
 import subprocess
@@ -8,12 +9,14 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab import __version__
 from tests.conftest import needs
 from tests.released import story_archives
+from tests.released.conftest import RELEASES
 from tests.released.history import COMMITS, REPO
 from tests.released.lecture_anchors import merged
 from tests.released.new_release import (
-    ANCHORS,
+    LECTURE_ANCHORS,
     RECORDS,
     Refused,
     Release,
@@ -25,6 +28,7 @@ from tests.released.new_release import (
     require_oldest_python,
 )
 from tests.released.new_version import begin_version
+from tests.released.samples import all_samples
 
 FILES = {
     "consensus_lab/__init__.py": '__version__ = "{version}"\n',
@@ -45,6 +49,20 @@ def write_files(folder: Path, version: str) -> None:
         (folder / name).write_text(text.format(version=version), "utf-8")
 
 
+def test_the_latest_release_in_the_changelog_has_been_recorded():
+    versions = re.findall(r"^## (\d+\.\d+\.\d+)", (REPO / "CHANGELOG.md").read_text("utf-8"), re.MULTILINE)
+    assert versions[:2] == [__version__, list(COMMITS)[-1]]
+    assert [folder.name for folder in RELEASES] == list(COMMITS)
+
+
+@pytest.mark.long
+def test_todays_code_can_write_the_samples_of_the_next_release():
+    samples = all_samples()
+    kinds = {name.partition(":")[0] for name in samples}
+    assert kinds == {"story", "key", "lecture", "link", "edited-rule", "playground"}
+    assert all(samples.values())
+
+
 def test_a_new_version_replaces_only_the_current_one_and_gets_a_section_in_the_changelog(tmp_path: Path):
     write_files(tmp_path, "1.9.0")
     (tmp_path / "CHANGELOG.md").write_text("# Changes\n\n## 1.9.0\n\nNews\n", "utf-8")
@@ -58,7 +76,7 @@ def test_a_new_version_replaces_only_the_current_one_and_gets_a_section_in_the_c
 
 def test_a_release_is_added_to_the_end_of_each_table(tmp_path: Path):
     history, digests = RECORDS / "history.py", RECORDS / "test_story_archives.py"
-    for table in (history, digests, ANCHORS):
+    for table in (history, digests, LECTURE_ANCHORS):
         (tmp_path / table).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(REPO / table, tmp_path / table)
     add_to_tables(tmp_path, Release("9.9.9", "1234abcd"), "feed", "lecture/new 1 title\n")
@@ -69,7 +87,7 @@ def test_a_release_is_added_to_the_end_of_each_table(tmp_path: Path):
     new_history = runpy.run_path(str(tmp_path / history))
     assert (new_history["COMMITS"], new_history["LAST_RELEASE"]) == (COMMITS | {"9.9.9": "1234abcd"}, "9.9.9")
     assert '",\n    "9.9.9": "feed",\n}\n' in (tmp_path / digests).read_text("utf-8")
-    assert added_to(ANCHORS) == "lecture/new 1 title\n"
+    assert added_to(LECTURE_ANCHORS) == "lecture/new 1 title\n"
 
 
 def test_an_old_anchor_keeps_its_slide_unless_the_release_uses_it_for_another():

@@ -14,8 +14,8 @@ import consensus_lab
 from consensus_lab import kernel
 from consensus_lab.site import reference
 from consensus_lab.site.reference import declared, public_names
+from consensus_lab.zookeeper.teaching import client_reference
 from tests.conftest import REPO
-from tests.released.conftest import RELEASES
 from tests.released.record import PUBLIC
 
 READ_BY_USERS = {
@@ -24,12 +24,6 @@ READ_BY_USERS = {
     "templates": ("consensus_lab/cli/templates/**/*.txt",),
 }
 IMPORT = re.compile(r"^ *(from consensus_lab[\w.]* import (?:\([^)]*\)|[\w, ]*)|import consensus_lab[\w.]*)", re.M)
-
-
-def released_paths() -> set[str]:
-    """Each name that a release has offered, with the module that had it then."""
-    lines = [line for release in RELEASES for line in (release / "names.txt").read_text("utf-8").splitlines()]
-    return {line.partition("(")[0].replace(" ", ".") for line in lines}
 
 
 def private_imports(text: str) -> Iterator[str]:
@@ -52,17 +46,15 @@ def test_a_private_import_is_noticed():
 def test_users_are_shown_only_public_names(kind: str):
     files = [file for pattern in READ_BY_USERS[kind] for file in REPO.glob(pattern)]
     assert files
-    # An exercise keeps the import paths of earlier releases, so that the kits of those releases can grade it.
-    allowed = released_paths() if kind == "exercises" else set()
-    found = {str(file.relative_to(REPO)): set(private_imports(file.read_text("utf-8"))) - allowed for file in files}
+    found = {str(file.relative_to(REPO)): set(private_imports(file.read_text("utf-8"))) for file in files}
     assert {file: names for file, names in found.items() if names} == {}
 
 
 def test_all_that_the_other_pages_of_the_reference_explain_is_public():
     explained = {*kernel.__all__, *(name for names in reference.TOPICS.values() for name in names)}
     assert explained <= {*PUBLIC["consensus_lab.kernel"], *PUBLIC["consensus_lab.kernel.client"]}
-    for group in reference.GROUPS.values():
-        for place in group.keys() - reference.PREFIXES.keys():
+    for group in client_reference.GROUPS.values():
+        for place in group.keys() - client_reference.PREFIXES.keys():
             names = {name.partition(".")[0] for name in group[place].split()}
             assert names <= set(PUBLIC[f"consensus_lab.zookeeper.{place}"])
 
@@ -76,7 +68,8 @@ def test_each_name_exists_in_a_present_module_and_stands_on_the_page(part: str):
     assert f"<!-- public: {part} -->" in (REPO / "site" / "pages" / "public-api.md").read_text("utf-8")
     page = public_names(part)
     for module, names in declared()[part].items():
-        assert importlib.import_module(module).__spec__.origin, f"{module} is an old path"
+        found = importlib.import_module(module)
+        assert [name for name in names if not hasattr(found, name)] == []
         assert set(names) <= set(re.findall(r"`(\w+)", page.partition(f"`{module}`")[2]))
 
 

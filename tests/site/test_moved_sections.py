@@ -1,4 +1,4 @@
-"""An old anchor leads to its section's new place. tests/released/comparison checks that no released one is lost."""
+"""An old anchor leads to its section's new place. test_released_anchors.py checks that no released one is lost."""
 
 import re
 

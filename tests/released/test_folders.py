@@ -1,4 +1,4 @@
-"""A student's lesson folder and a user's program of a released version go on working."""
+"""A student's lesson folder and an ensemble's data folder of any release go on working."""
 
 import shutil
 import subprocess
@@ -10,6 +10,7 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
+from consensus_lab.grading.lessons import find_lesson
 from tests.zookeeper.serve.ensemble.test_local_ensemble import first_of_free_ports
 from tests.zookeeper.testing.fresh import kazoo
 
@@ -39,11 +40,6 @@ def lesson(tmp_path: Path) -> Path:
     return Path(shutil.copytree(STORED / "lesson", tmp_path / "lesson"))
 
 
-def test_a_program_finds_everything_by_its_old_paths():
-    ran = run("my_program.py", ".", folder=STORED)
-    assert (ran.stdout, ran.stderr) == ("campaign None\nscenario None\ntrace 16 None\n", "")
-
-
 def test_a_lesson_knows_its_progress_and_is_graded(lesson: Path):
     assert "1/7 passed" in invoke("learn list", lesson).stdout
     hint = invoke("learn hint . 3", lesson).stdout
@@ -54,6 +50,8 @@ def test_a_lesson_knows_its_progress_and_is_graded(lesson: Path):
 
 
 def test_plain_pytest_runs_the_tests_of_the_lesson(lesson: Path):
+    """A folder of 0.1.0 needs today's conftest.py for this, as the upgrade notes say."""
+    shutil.copy(find_lesson("two-phase-commit").folder / "conftest.py", lesson)
     ran = run("-m", "pytest", "-q", "-k", "Counting", folder=lesson)
     assert ran.returncode == 0, ran.stdout
 
