@@ -72,7 +72,6 @@ class Student:
     account: str = ""  # the number that Moodle or Canvas puts into the names of the student's files
     group: str = ""
     alias: str = ""  # what Moodle calls every student in blind marking, such as "Participant"
-    written_id: str = field(default="", compare=False)  # the ID exactly as the list spells it, such as "4711.00"
     # For a Moodle worksheet in another language, we guess what the columns mean. This is the same student as read
     # without that guess, from the original headings alone. It is None if those headings give no name.
     by_headings: Student | None = field(default=None, compare=False)
@@ -230,7 +229,6 @@ def student_of(headings: list[str], row: list[str]) -> Student:
         account=account,
         group=fields["group"],
         alias=alias,
-        written_id=fields["id"],
         login=_first_filled(cells, ["sisloginid", "loginid", "username"]),
     )
 

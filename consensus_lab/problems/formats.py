@@ -8,7 +8,7 @@ from pathlib import Path
 from string import Template
 
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.problems.problem import Problem, Table, listed
+from consensus_lab.problems.problem import EDITION, Problem, Table, listed
 
 Commands = Sequence[Sequence[str]]
 """For each problem, the commands that replay its runs and grade a schedule. Only an answer key shows them."""
@@ -28,11 +28,11 @@ def filled(template: str, **values: object) -> str:
 # -- the texts that all formats share ----------------------------------------------------------------------------------
 
 
-def stamp(problems: Sequence[Problem], edition: int) -> str:
+def stamp(problems: Sequence[Problem]) -> str:
     """Return a label with a hash of the questions. A sheet and its answer key get the same label."""
     printed = [(problem.asked, *problem.options) for problem in problems]
     digest = sha256(repr(printed).encode()).hexdigest()
-    return tr("Edition {edition}, sheet {code}", edition=edition, code=digest[:6].upper())
+    return tr("Edition {edition}, sheet {code}", edition=EDITION, code=digest[:6].upper())
 
 
 def case_name(number: int) -> str:

@@ -21,12 +21,12 @@ Draw = TypeVar("Draw", bound=Callable[..., object])
 EDITION = 7
 """The current version of the rules by which a seed becomes a sheet. It increases only when a sheet or its key changes.
 
-The course's generators draw only this edition. `migrations/problem_editions.py` supplies the earlier ones.
+A new edition replaces the previous one.
 """
 
 
 class Balance(NamedTuple):
-    """How the problems of a kind are put together from edition 3 on."""
+    """How the problems of a kind are put together."""
 
     branches: tuple[str, ...]  # the branches of the rule that the kind asks about
     case_count: int  # how many draws stand side by side in one problem
@@ -43,7 +43,6 @@ class ProblemRandom(Random):
     """The random generator that is passed to each function that generates problems."""
 
     is_warm_up = False  # whether an easy problem is wanted
-    edition = EDITION  # It lets a kind from another package keep its own old sheets. The course's kinds never read it.
 
 
 class Run(Stage):
@@ -207,7 +206,7 @@ def balanced(*branches: str, cases: int = 1) -> Callable[[Draw], Draw]:
     them, so the others can show the branches in which it happens to be right. All draws must have the same `given` and
     `question`, a table of two columns, and options.
 
-    The mark applies from edition 3 on, where it replaces `uneven` and `in_cases`.
+    The mark takes precedence over `uneven` and `in_cases`.
     """
 
     def mark(kind: Draw) -> Draw:
@@ -232,8 +231,7 @@ def in_cases(kind: Draw) -> Draw:
 
     Use this if no single problem can expose all misconceptions. In Paxos, for example, counting votes across ballots
     gives a wrong answer only if no value is chosen, and counting only the latest votes gives one only if a value is
-    chosen. From edition 2 on, all problems of such a kind must have the same `given` and `question`, and a table of two
-    columns.
+    chosen. All problems of such a kind must have the same `given` and `question`, and a table of two columns.
     """
     IN_CASES.add(kind)
     return kind

@@ -22,6 +22,7 @@ from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_fold
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.migrations.descriptors import without_retired_keys
 from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.scenarios.user_modules import load_module
 
@@ -266,7 +267,6 @@ class Protocol:
     rivals: Texts = ()  # protocols that solve the same problem
     verdicts: Texts = ()  # references to the classes of decisions that `contrast` prints by name, such as Commit
     problems: Mapping[str, Texts] = field(default_factory=dict)  # references to kinds of problems, by chapter
-    problems_of_edition_1: Mapping[str, Texts] = field(default_factory=dict)  # the same for old problem sheets
     wrong_variants: str = ""  # a reference to the module whose classes have the decorator `@wrong`
     widgets: Texts = ()  # references to the modules with its widgets
     history: tuple[str, str] | None = None  # a reference to a `Reading` of its clients' calls, and the model's name
@@ -388,7 +388,6 @@ class Protocol:
             yield "history", "model", [model]
             yield "history", "code", [reading]
         yield "problems", "function", chain.from_iterable(self.problems.values())
-        yield "problems_of_edition_1", "function", chain.from_iterable(self.problems_of_edition_1.values())
         yield "edits", "code", self.edits.invariants + self.edits.planned_invariants + self.edits.planned_goals
         yield from self._further_references()
 
@@ -632,7 +631,8 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     `_modified` is only a part of the cache's key, so that a file is read again after it has changed.
     """
     try:
-        subject: Protocol = _convert(Protocol, tomllib.loads(read_text(file)), path="")
+        table = without_retired_keys(tomllib.loads(read_text(file)))
+        subject: Protocol = _convert(Protocol, table, path="")
         when = {words: _convert_fields(Protocol, table, f"when.{words}.") for words, table in subject.when.items()}
         typed_tables = [subject.typed, *(overrides.get("typed") for overrides in when.values())]
         for typed_table in typed_tables:

@@ -1,4 +1,4 @@
-"""How far guessing gets on each kind of problem: ``python -m tests.problems.shortcuts [EDITION [KIND ...]]``."""
+"""How far guessing gets on each kind of problem: ``python -m tests.problems.shortcuts [KIND ...]``."""
 
 import sys
 from collections import Counter
@@ -7,7 +7,7 @@ from itertools import islice
 from typing import NamedTuple
 
 from consensus_lab.problems.catalogue import Kind, _draws, balanced_problem, kinds_of, name_of, problems_of
-from consensus_lab.problems.problem import BALANCE_OF, EDITION, Problem, ProblemRandom
+from consensus_lab.problems.problem import BALANCE_OF, Problem, ProblemRandom
 from tests.problems.guesser import Guesser
 
 STUDIED_DRAWS = 200
@@ -52,11 +52,11 @@ def problems_from(draws: Sequence[Problem], kind: Kind) -> list[Problem]:
     return problems
 
 
-def sample(kind: Kind, seed: str, count: int, edition: int) -> list[Problem]:
+def sample(kind: Kind, seed: str, count: int) -> list[Problem]:
     """Return problems that are made of `count` draws."""
-    if edition == EDITION and kind in BALANCE_OF:
+    if kind in BALANCE_OF:
         return problems_from(usable_draws(kind, seed, count), kind)
-    problems = problems_of(kind, seed, edition)
+    problems = problems_of(kind, seed)
     first = next(problems)
     return [first, *islice(problems, count // len(first.parts))]
 
@@ -70,17 +70,16 @@ def judge(studied: Sequence[Problem], new: Sequence[Problem]) -> Result:
     return Result(guesser.share_solved(new), guesser.chance(new), guesser.share_solved(new_cases), shares)
 
 
-def measure(kind: Kind, seed: object, edition: int = EDITION) -> Result:
-    studied = sample(kind, f"{seed}/studied", STUDIED_DRAWS, edition)
-    new = sample(kind, f"{seed}/new", NEW_DRAWS, edition)
+def measure(kind: Kind, seed: object) -> Result:
+    studied = sample(kind, f"{seed}/studied", STUDIED_DRAWS)
+    new = sample(kind, f"{seed}/new", NEW_DRAWS)
     return judge(studied, new)
 
 
 def main() -> None:
-    edition = int(sys.argv[1]) if sys.argv[1:] else EDITION
     print(f"{'kind':24} guesser  chance  single cases  rarest branch")
-    for kind in kinds_of(sys.argv[2:], edition):
-        result = measure(kind, 0, edition)
+    for kind in kinds_of(sys.argv[1:]):
+        result = measure(kind, 0)
         rarest = min(result.branch_shares.values(), default=0)
         print(
             f"{name_of(kind):24} {result.solved:7.0%} {result.chance:7.0%} {result.cases_solved:13.0%} {rarest:14.0%}"

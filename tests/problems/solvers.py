@@ -1,6 +1,6 @@
 """A student who has only the sheet and the chapter's rule. Each function answers one case of the kind of its name.
 
-These solvers share no code with the kinds, and run no protocol. They cover the forms that edition 3 has introduced.
+These solvers share no code with the kinds, and run no protocol.
 """
 
 import re

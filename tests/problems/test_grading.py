@@ -64,7 +64,7 @@ def test_a_missing_answer_is_not_graded():
 
 @pytest.mark.long
 def test_the_key_has_the_command_that_makes_its_sheet_again():
-    key = key_of("who-wins", "logical-clock", "--edition", "2", "--count", "3")
+    key = key_of("who-wins", "logical-clock", "--count", "3")
     [command] = re.findall(r"generated with: consensus-lab problems (.*)", key)
     assert problems(*words_of(command), "--out", "again").exit_code == 0
     assert Path("again/key/sheet.md").read_text("utf-8") == key
@@ -89,7 +89,7 @@ def test_a_count_that_leaves_out_a_name_is_pointed_out():
 
 
 @pytest.mark.parametrize(
-    ("words", "advice"), [(["4pc"], "problems --list"), (["--edition", "0.5.0"], "2 for release 0.5.0")]
+    ("words", "advice"), [(["4pc"], "problems --list"), (["--edition", "0.5.0"], "only edition 7")]
 )
 def test_a_wrong_name_or_edition_gets_short_advice(words, advice):
     result = problems(*words)

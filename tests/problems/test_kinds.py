@@ -1,11 +1,9 @@
 """Each kind defeats its misconceptions and blind answers, has a run that plays, and a key that the sheet leads to."""
 
-import inspect
 import re
 from collections import Counter
 from functools import cache
 from itertools import combinations, permutations
-from pathlib import Path
 from random import Random
 
 import pytest
@@ -13,10 +11,9 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.migrations.problem_editions import archived_edition
 from consensus_lab.problems import catalogue
-from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, kinds_of, problems_of, warm_up
-from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, EDITION, Problem
+from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, problems_of, warm_up
+from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, Problem
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import chapters
@@ -34,8 +31,8 @@ every_kind = pytest.mark.parametrize("name", KINDS)
 
 
 @cache
-def drawn(name, seed, count, edition=EDITION):
-    return [next(problems_of(KINDS[name], f"{seed}/{student}", edition)) for student in range(count)]
+def drawn(name, seed, count):
+    return [next(problems_of(KINDS[name], f"{seed}/{student}")) for student in range(count)]
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -61,37 +58,11 @@ def test_each_chapter_has_problems_and_the_manual_names_each_kind():
     assert [name for name in KINDS if f"`{name}`" not in table] == []
 
 
-@pytest.mark.soak_only(ci_runs="test_an_edition_keeps_its_sheets_and_answers", in_file="tests/problems/test_sheets.py")
-def test_a_new_kind_is_in_no_released_edition():
-    new = KINDS["read-in-a-partition"]
-    for names in (["distribution"], []):
-        assert new in kinds_of(names)
-        assert new not in kinds_of(names, edition=3)
-    with pytest.raises(BadInput, match="edition 3 has no"):
-        problems_of(new, "1", edition=3)
-
-
-@pytest.mark.soak_only(ci_runs="test_an_edition_keeps_its_sheets_and_answers", in_file="tests/problems/test_sheets.py")
-def test_a_changed_generator_changes_only_todays_edition(monkeypatch):
-    def asked(edition):
-        return next(problems_of(KINDS["logical-clock"], "1", edition)).asked
-
-    before = {edition: asked(edition) for edition in range(1, EDITION + 1)}
-    monkeypatch.setattr("consensus_lab.protocols.clocks.teaching.problems._RECEIVE_CHANCE", 0.99)
-    assert [edition for edition in before if asked(edition) != before[edition]] == [EDITION]
-
-
-def test_no_generator_of_the_course_looks_at_the_edition():
-    files = {Path(inspect.getfile(kind)) for kind in KINDS.values()}
-    assert [file for file in files if "edition" in file.read_text("utf-8")] == []
-
-
-def test_a_kind_from_another_package_keeps_the_draws_of_each_edition():
+def test_a_kind_from_another_package_keeps_its_draws():
     def mine(rng):
-        return Problem(None, "given", [], "question", "reason", [f"{rng.edition} {rng.random()}"])
+        return Problem(None, "given", [], "question", "reason", [str(rng.random())])
 
-    for edition, seed in {1: "x/mine", 2: "x/mine/2", 3: "x/mine/3"}.items():
-        assert next(problems_of(mine, "x", edition)).right == [f"{edition} {Random(seed).random()}"]
+    assert next(problems_of(mine, "x")).right == [str(Random("x/mine/3").random())]
 
 
 def check_misconceptions(problem):
@@ -131,17 +102,6 @@ def test_each_case_names_its_branches_and_fits_beside_the_others(name, problems)
             assert case.options
             printed_rows = [(row[0], row[column]) for row in problem.table[1 : len(case.table)]]
             assert printed_rows == [tuple(row) for row in case.table[1:]]
-
-
-@pytest.mark.long
-@pytest.mark.parametrize("name", ["lost-connection"])
-def test_the_key_explains_a_write_that_the_table_never_forces(name, first_seed, amount):
-    for problem in drawn(name, first_seed, amount(12, soak=200), edition=2):
-        events = [event for _, event in problem.table[1:]]
-        last = max((at for at, event in enumerate(events) if "forces" in event), default=0)
-        forced, logged = (sum("appends" in event for event in some) for some in (events[:last], events))
-        assert logged > forced
-        assert f"forces {', '.join(['/a', '/b', '/c', '/d'][forced:logged])} to disk later" in problem.reason
 
 
 def test_a_kind_without_misconceptions_fails_that_check():
@@ -211,46 +171,9 @@ def highest(cells, otherwise):
     return max(votes)[1] if votes else otherwise
 
 
-def may_propose(given, rows):
-    cells = dict(rows)
-    own = cells.pop("p4 wants", None) or re.search(r"wants (\w+)", given)[1]
-    return {highest(three, own) for three in combinations(cells.values(), 3)}
-
-
 def is_it_chosen(given, rows):
     votes = Counter(vote for _, cell in rows for vote in cell.split(", ") if vote != "—")
     return {vote.split()[0] for vote, count in votes.items() if count >= 3} or {"none so far"}
-
-
-def decide_alone(given, rows):
-    return {node for node, got, vote in rows if vote != "Yes" or "Abort" in got or "Commit" in got}
-
-
-def ask_the_peers(given, rows):
-    heard = " ".join(str(row) for row in rows if "down" not in str(row) and row[0] not in given)
-    if "Commit" in heard:
-        return {"it commits"}
-    return {"it aborts" if re.search("Abort|No|not voted|—", heard) else "it must keep waiting"}
-
-
-def order_the_phases(given, rows):
-    wishes, found = dict(re.findall(r"(p\d) wants (\w+)", given)), set()
-    for order in permutations(rows):
-        promised, votes, values = {}, dict.fromkeys(("a1", "a2", "a3"), "—"), {}
-        for _, event in order:
-            node, reached = event[:2], re.findall(r"a\d", event)
-            willing = [each for each in reached if promised.get(each, "") <= node]
-            if "Prepare" in event and willing == reached:
-                values[node] = highest([votes[each] for each in reached], wishes[node])
-            elif "Accept" in event and node in values:
-                votes |= dict.fromkeys(willing, f"{values[node]} (1.{node})")
-            else:
-                break
-            promised |= dict.fromkeys(willing, node)
-        else:
-            if ", ".join(map(" ".join, votes.items())) + "." in given:
-                found.add("".join(letter for letter, _ in order))
-    return found
 
 
 def order_the_calls(given, rows):
@@ -265,11 +188,6 @@ def order_the_calls(given, rows):
     return {"".join(str(row[0]) for row in order) for order in permutations(rows) if explains(order)}
 
 
-def why_not_linearizable(given, rows):
-    reads = [row for row in rows if "read" in row[-1]]
-    return {f"call {read[0]}" for read in reads if order_the_calls(given, [row for row in rows if row != read])}
-
-
 def which_succeed(given, rows):
     """This and the next also show that the wrong solvers are right but for their one misconception."""
     return {f"step {number}" for number in _succeeding([event[4:] for _, event in rows])}
@@ -282,16 +200,6 @@ def which_fire(given, rows):
 def fill_the_slots(given, rows):
     commands = [highest(column, None) for column in list(zip(*rows, strict=True))[1:]]
     return {f"{each or 'no-op'} in slot {at + 1}" for at, each in enumerate(commands) if any(commands[at:])}
-
-
-def broken_rule(given, rows):
-    broken = solvers.first_broken_step(rows)
-    if broken is None:
-        return set()
-    number, event = broken
-    if "proposes" in event:
-        return {f"{number}C"}
-    return {f"{number}B"} if "accepts" in event else {f"{number}A"}
 
 
 def who_wins(given, rows):
@@ -310,11 +218,6 @@ def diff_trunc_snap(given, rows):
     return {"SNAP"} if own[-1] < leader[-1] else {"TRUNC"} if window else {"TRUNC", *own} - {*leader}
 
 
-def possible_logs(given, rows):
-    ends = sorted(int(zxid[2]) for _, zxid in rows)[2:]
-    return {f"[{' '.join(f'1.{at + 1}' for at in range(end))}]" for end in ends}
-
-
 def stale_read(given, rows):
     totals, least = [0], 0
     for _, event in rows:
@@ -326,17 +229,6 @@ def stale_read(given, rows):
 
 def terms(cell):
     return [*map(int, re.findall(r"\d", cell))]
-
-
-def who_can_win(given, rows):
-    ends = {node: (terms(log)[-1], len(terms(log))) for node, log in rows}
-    return {node for node, end in ends.items() if end >= sorted(ends.values())[2]}
-
-
-def what_is_committed(given, rows):
-    logs = [terms(log) for _, log in rows]
-    own = [index for index, term in enumerate(logs[0], 1) if f"leader in term {term}" in given]
-    return {str(max([0, *(at for at in own if sum(log[:at] == logs[0][:at] for log in logs) >= 3)]))}
 
 
 def which_logs_can_occur(given, rows):
@@ -376,36 +268,12 @@ def who_is_master(given, rows):
     return found
 
 
-@pytest.mark.long
-@pytest.mark.parametrize("name", [name for name in KINDS if name.replace("-", "_") in globals()])
-def test_the_sheet_of_an_old_edition_leads_to_exactly_the_key(name, first_seed, amount):
-    editions = [edition for edition in (1, 2) if KINDS[name] in kinds_of([], edition)]
-    for edition in editions:
-        for problem in drawn(name, first_seed, amount(1, soak=50), edition):
-            for part in problem.parts:
-                given, *right = (in_later_words(text, edition) for text in (part.given, *part.right))
-                assert solve_as_of_edition_2(name, part._replace(given=given)) == {*right}, part.asked
-
-
-def in_later_words(text, edition):
-    """The solvers know the sentences as they were reworded after edition 2."""
-    for later, released in archived_edition(edition).sentences.items():
-        if text == released or (released.endswith(".") and text.startswith(released)):
-            return text.replace(released, later)
-    return text
-
-
-def solve_as_of_edition_2(name, part):
-    text = part.given + part.question * (name == "order-the-phases")
-    return globals()[name.replace("-", "_")](text, part.table[1:])
-
-
 def solve(name, part):
-    """Answer a case of today's edition. Many kinds have kept their form, and so their solver."""
+    """Answer a case from its sheet alone, with a solver of this file or of `solvers`."""
     solver = getattr(solvers, name.replace("-", "_"), None)
     if solver:
         return solver(f"{part.given} {part.question}", dict(part.table[1:]))
-    return solve_as_of_edition_2(name, part)
+    return globals()[name.replace("-", "_")](part.given, part.table[1:])
 
 
 @pytest.mark.long
@@ -416,8 +284,8 @@ def test_the_sheet_alone_leads_to_exactly_the_key(name, problems):
             assert solve(name, part) == {*part.right}, part.asked
 
 
-def parts_of(name, first_seed, amount, edition=EDITION):
-    return [part for problem in drawn(name, first_seed, amount(4, soak=50), edition) for part in problem.parts]
+def parts_of(name, first_seed, amount):
+    return [part for problem in drawn(name, first_seed, amount(4, soak=50)) for part in problem.parts]
 
 
 @pytest.mark.long
@@ -434,13 +302,6 @@ def test_a_misconception_is_not_blamed_where_it_makes_no_difference(first_seed, 
 
 
 @pytest.mark.long
-def test_somebody_who_has_heard_nothing_may_always_decide_alone(first_seed, amount):
-    """Otherwise it would do to tick the rows that say Abort or No."""
-    for part in parts_of("decide-alone", first_seed, amount, edition=2):
-        assert any(got == "—" and node in part.right for node, got, _ in part.table)
-
-
-@pytest.mark.long
 def test_a_broken_promise_is_explained_by_a_step_that_the_sheet_shows(first_seed, amount):
     for part in parts_of("broken-rule", first_seed, amount):
         if "C" not in part.branches:
@@ -453,10 +314,3 @@ def test_the_sum_in_the_reason_leads_to_the_answer(name):
     for problem in (each.parts[0] for each in drawn(name, 1, 4)):
         total = sum(map(float, re.search(r"[\d.]+( \+ \d+)+", problem.reason)[0].split("+")))
         assert float(*problem.right) == pytest.approx(total // 2 * 2 + 2 if name == "expiry-bucket" else total)
-
-
-@pytest.mark.long
-def test_a_statement_is_explained_only_where_it_occurs():
-    for problem in drawn("who-waits", 1, 12, edition=1):
-        for word in (" ReadAll", " eve"):
-            assert (word in problem.given) == (word in str(problem.table))

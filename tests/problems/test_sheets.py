@@ -5,7 +5,6 @@ import os
 import re
 import subprocess
 import sys
-from hashlib import sha256
 from pathlib import Path
 from xml.etree import ElementTree
 
@@ -16,7 +15,6 @@ from consensus_lab.cli import main
 from consensus_lab.problems.problem import EDITION
 
 FORMS = ("decide-alone", "who-wins", "order-the-calls", "logical-clock", "broken-rule")
-"""In edition 2, each of these kinds has another form of answer."""
 
 
 @pytest.fixture(autouse=True)
@@ -98,15 +96,11 @@ def ticks_in(answer):
     return ticks
 
 
-@pytest.mark.parametrize(
-    ("edition", "last_types"),
-    [pytest.param("2", ["numerical", "shortanswer"], marks=pytest.mark.long), (str(EDITION), ["multichoice"] * 2)],
-)
-def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
-    files = written("a", *FORMS, "--edition", edition)
+def test_moodle_gives_points_for_the_answers_of_the_key():
+    files = written("a", *FORMS)
     questions = ElementTree.fromstring(files["key/moodle.xml"])[1::2]
     assert all("cellpadding" in each.findtext("questiontext/text") for each in questions)
-    types = ["multichoice", "multichoice", "shortanswer", *last_types]
+    types = ["multichoice", "multichoice", "shortanswer", "multichoice", "multichoice"]
     assert [(each.get("type"), each.findtext("single")) for each in questions[:2]] == [("multichoice", "false")] * 2
     assert [each.get("type") for each in questions] == types
     for question, key in zip(questions, re.findall(r"Answer: (.*)\*\*", files["key/sheet.md"]), strict=True):
@@ -124,55 +118,13 @@ def test_moodle_gives_points_for_the_answers_of_the_key(edition, last_types):
 @pytest.mark.long
 def test_a_sheet_and_its_key_have_the_same_stamp_and_no_other_has():
     stamps = []
-    for out, words in {"a": [], "b": ["--edition", "1"], "c": ["--seed", "other"], "d": ["--count", "2"]}.items():
+    for out, words in {"a": [], "c": ["--seed", "other"], "d": ["--count", "2"]}.items():
         files = written(out, "logical-clock", *words)
         [stamp] = {re.search(r"Edition \d+, sheet \w+", text)[0] for name, text in files.items() if "/sheet." in name}
         stamps.append(stamp)
     editions = [stamp.partition(",")[0] for stamp in stamps]
-    assert editions == [f"Edition {number}" for number in (EDITION, 1, EDITION, EDITION)]
-    assert len({stamp[-6:] for stamp in stamps}) == 4
-
-
-@pytest.mark.long
-def test_whoever_gives_a_seed_but_no_edition_is_told_of_the_old_one():
-    for out, words in {"a": ["--seed", "x"], "b": [], "c": ["--seed", "x", "--edition", "2"]}.items():
-        result = CliRunner().invoke(main, ["problems", "logical-clock", "--out", out, *words])
-        assert ("--edition 1" in result.output) == ("--edition 2" in result.output) == (out == "a")
-
-
-@pytest.mark.soak(
-    in_ci=["1", "1 by chapters", "1 for a class", "2"],
-    covering="the oldest archives; tests/released/ compares a sheet of every edition",
-)
-@pytest.mark.parametrize(
-    ("words", "digest"),
-    [
-        ("--edition 1 --count 54", "b14b3915af2c"),
-        ("--edition 1 --count 14 paxos tree consistency", "3a822fc294cb"),
-        ("--edition 1 --class class.csv who-wins broken-rule", "f4583eea8827"),
-        ("--edition 2", "df7d3d376c4e"),
-        ("--edition 3", "47819d34776f"),
-        ("--edition 4", "00329ea43bcb"),
-        ("--edition 5", "00329ea43bcb"),
-        ("--edition 6", "00329ea43bcb"),
-    ],
-    ids=["1", "1 by chapters", "1 for a class", "2", "3", "4", "5", "6"],
-)
-def test_an_edition_keeps_its_sheets_and_answers(words, digest):
-    """The digests of edition 1 are those of release 0.4.0. Never change a digest."""
-    Path("class.csv").write_text("Name,ID number\nZoë Quill,17.0\n张伟,2\n张伟,2\n", encoding="utf-8")
-    texts = []
-    for name, text in sorted(written("a", *words.split()).items()):
-        if name.endswith(".md"):
-            sheet = re.sub(r"Edition \d, sheet \w+\n\n", "", text)
-            texts += [name, *([sheet] if name.startswith("sheets") else re.findall("Answer: .*", text))]
-    assert sha256(repr(texts).encode()).hexdigest()[:12] == digest
-
-
-@pytest.mark.long
-def test_only_the_released_editions_have_the_released_wording():
-    for edition, instruction in {"2": "Tick one for each case.", "3": "Select one answer for each case."}.items():
-        assert instruction in written(edition, "who-wins", "--edition", edition)["sheets/sheet.md"]
+    assert editions == [f"Edition {EDITION}"] * 3
+    assert len({stamp[-6:] for stamp in stamps}) == 3
 
 
 @pytest.mark.long
@@ -200,8 +152,7 @@ def test_an_ascii_locale_gives_the_same_sheets_under_names_that_it_can_spell():
         (["--class", "no.csv"], "no.csv"),
         (["--count", "201"], "200"),
         (["--edition", str(EDITION + 1)], "--edition"),
-        pytest.param(["why-it-fails", "--edition", "1"], "edition 1 has no", marks=pytest.mark.long),
-        pytest.param(["break-the-rule", "--edition", "2"], "edition 2 has no", marks=pytest.mark.long),
+        (["--edition", "6"], "Release 0.12.0 was the last"),
     ],
 )
 def test_bad_input_is_refused_and_nothing_is_written(words, said):
@@ -209,10 +160,3 @@ def test_bad_input_is_refused_and_nothing_is_written(words, said):
     before, result = files_in("."), CliRunner().invoke(main, ["problems", *words])
     assert (result.exit_code, files_in(".")) == (2, before)
     assert said in result.output
-
-
-@pytest.mark.long
-def test_a_released_key_keeps_the_translations_of_the_command():
-    """The browser of 0.6.0, whose catalog the archive has, worded this vote differently."""
-    key = written("a", "broken-rule", "--count", "3", "--edition", "3", "--lang", "zh")["key/sheet.md"]
-    assert "，提案编号 1.p1。" in key

@@ -29,21 +29,21 @@ def test_a_guesser_hardly_beats_chance_and_no_branch_is_rare(name):
     assert min(result.branch_shares.values()) >= least_share, result
 
 
-@pytest.mark.soak(in_ci=["after-the-timeout-60"], covering="a kind whose present edition must resist the guesser in CI")
-@pytest.mark.parametrize(
-    ("name", "draws"),
-    [
-        ("after-the-timeout", 60),
-        ("what-the-follower-does", 120),
-        ("fill-the-slots", 30),
-        ("who-can-win", 24),
-        ("expiry-bucket", 24),
-    ],
-)
-def test_the_guesser_finds_the_shortcuts_of_edition_2(name, draws):
-    studied = sample(KINDS[name], "studied", draws, edition=2)
-    new = sample(KINDS[name], "new", draws // 2, edition=2)
-    assert judge(studied, new).advantage > MOST_ADVANTAGE
+def longest_option_is_right(rng):
+    options = [f"s{rng.randrange(9)} waits", f"s{rng.randrange(9)} asks the others, and then decides", "nothing"]
+    right = options[1]
+    rng.shuffle(options)
+    return Problem(None, "", [("", ""), ("seed", rng.random())], "", "", [right], options)
+
+
+def a_word_gives_it_away(rng):
+    event, right = rng.choice([("a timeout", "Abort"), ("a message", "Commit")])
+    return Problem(None, "", [("", ""), ("event", event), ("seed", rng.random())], "", "", [right], ["Abort", "Commit"])
+
+
+@pytest.mark.parametrize("kind", [longest_option_is_right, a_word_gives_it_away])
+def test_the_guesser_finds_a_shortcut(kind):
+    assert judge(sample(kind, "studied", 60), sample(kind, "new", 30)).advantage > MOST_ADVANTAGE
 
 
 def test_a_branch_in_which_the_misconception_is_right_gets_its_share(monkeypatch):

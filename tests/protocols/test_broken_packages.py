@@ -35,7 +35,6 @@ wrong_variants = "teaching"
 widgets = ["teaching:thing"]
 log = "teaching:thing"
 problems.paxos = ["teaching:thing"]
-problems_of_edition_1.paxos = ["teaching:thing"]
 models.znode = "teaching:thing"
 markers.shell = { text = "teaching:thing" }
 browser.answers.cluster = { code = "teaching:thing" }
@@ -87,7 +86,7 @@ def invoke(line: str, code: int = 0) -> str:
 
 def test_the_commands_and_the_chapters_of_the_others_work(damage):
     invoke("problems paxos --count 1 --seed 1")
-    invoke("problems paxos --edition 1 --list")
+    invoke("problems paxos --list")
     assert all(kind.__module__.startswith("consensus_lab.") for kind in kinds_by_chapter()["paxos"])
     assert "paxos" in [player.name for player in players()]
     assert MODELS["znode"].__name__ == "Znodes"
