@@ -18,6 +18,7 @@ from consensus_lab.protocols.three_phase_commit.messages import (
     Abort,
     Commit,
     DecisionRequest,
+    PreAbort,
     PreAcksOverdue,
     PreCommit,
     PreCommitOverdue,
@@ -25,15 +26,10 @@ from consensus_lab.protocols.three_phase_commit.messages import (
     VotesOverdue,
 )
 from consensus_lab.protocols.three_phase_commit.participant import Participant
+from consensus_lab.protocols.three_phase_commit.quorum import QuorumParticipant
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
 )
-
-try:
-    from consensus_lab.protocols.three_phase_commit.messages import PreAbort
-    from consensus_lab.protocols.three_phase_commit.quorum import QuorumParticipant
-except ImportError:  # An older autograder lacks exercise 7, but can grade the others.
-    QuorumParticipant = object  # type: ignore[assignment, misc]
 
 
 class Forecast(Prediction):

@@ -13,6 +13,7 @@ from consensus_lab.protocols.three_phase_commit.messages import (  # noqa: F401
     Abort,
     Commit,
     DecisionRequest,
+    PreAbort,
     PreAcksOverdue,
     PreCommit,
     PreCommitOverdue,
@@ -20,15 +21,10 @@ from consensus_lab.protocols.three_phase_commit.messages import (  # noqa: F401
     VotesOverdue,
 )
 from consensus_lab.protocols.three_phase_commit.participant import Participant
+from consensus_lab.protocols.three_phase_commit.quorum import QuorumParticipant
 from consensus_lab.protocols.three_phase_commit.termination import (
     TerminatingParticipant,
 )
-
-try:
-    from consensus_lab.protocols.three_phase_commit.messages import PreAbort
-    from consensus_lab.protocols.three_phase_commit.quorum import QuorumParticipant
-except ImportError:  # An older autograder lacks exercise 7, but can grade the others.
-    QuorumParticipant = object  # type: ignore[assignment, misc]
 
 
 class Forecast(Prediction):

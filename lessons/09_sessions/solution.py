@@ -9,12 +9,8 @@ from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.zookeeper.client.send_thread import Due, SendThread
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
+from consensus_lab.zookeeper.recipes.membership import Member
 from consensus_lab.zookeeper.wire.numbers import int64
-
-try:
-    from consensus_lab.zookeeper.recipes.membership import Member
-except ImportError:  # An older autograder lacks exercise 6, but can grade the others.
-    Member = object  # type: ignore[assignment, misc]
 
 
 class Forecast(Prediction):
