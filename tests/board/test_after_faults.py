@@ -4,7 +4,6 @@ from types import SimpleNamespace
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.migrations.lecture_keys import Keys
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.typed import request_of
 from consensus_lab.sim.reading import read_choice
@@ -96,7 +95,6 @@ def test_a_message_on_a_connection_is_lost_with_it():
     deck = branch("transactions/commits", 6, rounds=0)
     at = deck.last
     model = SimpleNamespace(world=deck.world(at), deck=deck, at=at, slide=deck.slide(at), shows_diagram=False)
-    model.keys = Keys()
     offer = losses(model).entries[-1]
     inject(deck, offer.choice)
     assert "loses the connection to t1" in deck.sentence(deck.last)
