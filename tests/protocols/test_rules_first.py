@@ -1,4 +1,4 @@
-"""A reader meets the state and the rules first, then the hints for screens, and last what old programs need."""
+"""A reader meets the state and the rules first, and then the hints for screens."""
 
 import ast
 import re
@@ -11,7 +11,6 @@ from consensus_lab import protocols
 from tests.protocols import guide
 
 HEADING = "# -- for screens and checks, not for the rules --"
-LAST_HEADING = "# -- for earlier releases --"
 RELEASE = re.compile(r"\b(release|version) \d+\.\d+\.\d+")
 OF_ROLES = {"role", "key_fields", "board_fields", "waits_for", "displays", "has_data", "takes_votes"}
 OF_MESSAGES = {"key_fields", "on_arrow", "name_on_arrow", "on_clock", "heartbeat", "for_one_slot"}
@@ -69,17 +68,9 @@ def faults_of_class(kind: ast.ClassDef, lines: list[str]) -> Iterator[str]:
 
 
 def faults_about_releases(lines: list[str]) -> Iterator[str]:
-    """Only the last section of a class may speak of a release."""
-    is_in_last_section = False
     for number, line in enumerate(lines, 1):
-        if line.startswith("class "):
-            is_in_last_section = False
-        elif line.lstrip().startswith(LAST_HEADING):
-            is_in_last_section = True
-        elif is_in_last_section and line.startswith("    # -- "):
-            yield f"line {number}: this section belongs above the one for earlier releases"
-        elif not is_in_last_section and RELEASE.search(line):
-            yield f"line {number}: this belongs below the heading {LAST_HEADING}"
+        if RELEASE.search(line):
+            yield f"line {number}: what concerns an earlier release belongs in migrations/"
 
 
 def faults(source: str) -> list[str]:
@@ -143,8 +134,7 @@ class Acceptor(Process):
         ('key_fields = ("promised",)', "accepted: int = 0", "accepted belongs above"),
         (HEADING, "# -- display --", "key_fields belongs below"),
         ("class Acceptor", "LABEL = tr('promise')\nclass Acceptor", "tr() belongs below"),
-        ('("promised",)', '("promised",)  # as in release 0.4.0', "below the heading # -- for earlier releases"),
-        (HEADING, f"{LAST_HEADING}\n    {HEADING}", "belongs above the one for earlier releases"),
+        ('("promised",)', '("promised",)  # as in release 0.4.0', "belongs in migrations/"),
     ],
 )
 def test_each_kind_of_fault_is_found(right: str, wrong: str, fault: str):

@@ -9,7 +9,7 @@ requests, and the run's faults end when it does. `Director` plays the scripts th
 `BuiltInScripts` adds those that suit any cast, because they know no message, record or field: they see who leads,
 writes and announces something.
 
-The lessons call a fault script a *plot*, as do the released names of this module and of `Directed.plot`.
+The lessons call a fault script a *plot*, as do this module and `Directed.plot`.
 """
 
 from __future__ import annotations

@@ -88,7 +88,7 @@ def cast(
     addresses = voters_named(participants, unwilling)
     coordinator_class = coordinator or VARIANTS[variant].coordinator
     participant_class: Any = participant or VARIANTS[variant].participant
-    if late_lock or _overrides_execute(participant_class):
+    if late_lock:
         participant_class = _with_late_lock(participant_class)
 
     processes = {COORDINATOR: coordinator_class(frozenset(addresses))}
@@ -134,24 +134,12 @@ def _invariants_of(variant: str, withdrawal: bool) -> tuple[Invariant, ...]:
     return invariants
 
 
-def _overrides_execute(participant_class: type) -> bool:
-    """Return whether a participant's class has its own method `execute`.
-
-    Only a participant that locks late, at PreCommit, calls that method. So such a class
-    needs the late lock, or its method would never run.
-    """
-    # A user's class need not inherit from Participant, so it may lack the method.
-    execute = getattr(participant_class, "execute", Participant.execute)
-    return execute is not Participant.execute
-
-
 @cache
 def _with_late_lock(original: type[Participant]) -> type[Participant]:
     """Return a class like `original` that locks only when PreCommit arrives.
 
     It keeps the methods that `original` overrides, and takes all others from
-    `LateLockParticipant`. Up to release 0.4.0 every participant locked late, so a
-    subclass that was written then needs this.
+    `LateLockParticipant`.
     """
     if original is Participant:
         return LateLockParticipant

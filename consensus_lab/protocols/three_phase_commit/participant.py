@@ -284,14 +284,3 @@ class Participant(Process):
         elif self.state is State.RECOVERING:
             coordinator = everyone({self.coordinator})
             yield Awaited("the decision", coordinator, also_asks=self.peers)
-
-    # -- for earlier releases ----------------------------------------------------------
-
-    def execute(self, tx: str, ctx: Context) -> None:
-        """Call `advance`, which had this name up to release 0.4.0.
-
-        In that release, a participant locked its resource only at PreCommit. If a
-        subclass overrides this method, `cast` makes it lock as late as that. Its yes
-        was the record Promised, which is why `restore` still reads that record.
-        """
-        self.advance(tx, ctx)

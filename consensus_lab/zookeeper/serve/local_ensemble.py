@@ -142,8 +142,6 @@ WORDS = {
     "quit": ("quit", "shut down all servers"),
 }
 """Each command with an example and its meaning."""
-PREFERRED = ("stop", "kill", "pause", "start", "restart", "status", "quit", "cut", "heal")
-"""If an abbreviation fits several commands, one of these is chosen. Scripts written for version 0.2.0 rely on that."""
 DOING = {
     "stop": "shutting server {} down",
     "kill": "killing server {}",
@@ -361,15 +359,13 @@ class LocalEnsemble:
         if not words:
             return True
         candidates = _commands_matching(words[0].lower())
-        # An abbreviation must fit exactly one command, or else exactly one of the PREFERRED commands.
-        preferred = [candidate for candidate in candidates if candidate in PREFERRED]
-        if len(preferred) != 1 and len(candidates) != 1:
+        if len(candidates) != 1:
             self.say(f"{words[0]!r} is not a command; use one of {', '.join(candidates or WORDS)}")
             if not candidates and any(word.startswith("/") for word in words):
                 self.say(f"to send requests, open a client in another terminal: {self.client_command}")
             return True
 
-        command = preferred[0] if preferred else candidates[0]
+        command = candidates[0]
         arguments = words[1:]
         if command == "quit":
             return False

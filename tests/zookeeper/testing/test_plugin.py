@@ -207,8 +207,7 @@ def test_a_run_that_does_not_use_it_imports_nearly_nothing_and_keeps_its_own_fix
         def test_it(zookeeper):
             assert zookeeper == "the user's own"
             ours = {name.rpartition(".")[2] for name in sys.modules if name.startswith("consensus_lab")}
-            for_old_paths = {"consensus_lab", "migrations", "import_paths"}
-            assert ours - for_old_paths == {"zookeeper", "testing", "plugin", "unpatched"}
+            assert ours == {"consensus_lab", "zookeeper", "testing", "plugin", "unpatched"}
 
         def test_our_modules_are_not_compiled_anew_as_test_code():
             from consensus_lab.zookeeper.wire import numbers

@@ -150,4 +150,4 @@ class SyncRequestProcessor:
         for release, mark in marks:
             release(mark)
 
-    next_row = next_batch  # solutions of lesson 15 may call it by this name
+    next_row = next_batch  # Stored answers to lesson 15 call it by this name.

@@ -1,7 +1,7 @@
 """Fills in lesson 16 from lessons 05 and 06, so that a learner neither types a rule again nor lists classes by hand.
 
-The result must earn its points when it is handed in alone, even to the kit of an earlier release. So the two repeated
-rules are copied, and the other classes are loaded with `from_lesson` only where their lessons can be found.
+The result must earn its points when it is handed in alone. So the two repeated rules are copied, and the other classes
+are loaded with `from_lesson` only where their lessons can be found.
 """
 
 from __future__ import annotations

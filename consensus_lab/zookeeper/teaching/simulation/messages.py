@@ -50,7 +50,7 @@ class Described:
         return self._fill_in(self.does, to)
 
     def deed(self, to: str) -> str:
-        """The same as `action`. Earlier releases and their lessons use this name."""
+        """The same as `action`. The narrator looks for a method of this name."""
         return self.action(to)
 
     def arrival(self, sender: str, to: str) -> str:

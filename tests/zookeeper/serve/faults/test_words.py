@@ -60,12 +60,12 @@ def answers(folder: Path, *lines: str, kind: type[LocalEnsemble] = LocalEnsemble
 @pytest.mark.parametrize(
     ("line", "answer"),
     [
-        ("p 1", "server 1 is down: nothing to pause"),
+        ("pau 1", "server 1 is down: nothing to pause"),
         ("k 1", "server 1 is down: nothing to kill"),
-        ("r", "restart needs the number"),
-        ("res", "restart needs the number"),
+        ("r", "'r' is not a command; use one of restart, resume"),
+        ("rest", "restart needs the number"),
         ("resu 1", "server 1 is down: nothing to resume"),
-        ("h 1", "server 1 is not cut off"),
+        ("hea 1", "server 1 is not cut off"),
         ("c 1", "the network is split: 1 | 2 3."),
         ("par 2,3", "the network is split: 1 | 2 3."),
         ("partition 1/2", "the network is split: 1 | 2 | 3."),
@@ -142,7 +142,7 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
             pass
 
     with create_pipe_input() as keys, create_app_session(keys, DummyOutput()):
-        keys.send_text("sta\rp 1\rstart 1\r\x04")
+        keys.send_text("sta\rpau 1\rstart 1\r\x04")
         asyncio.run(obey_all(EnsemblePrompt(ensemble, tmp_path / "history")))
     assert output == [
         "'sta' is not a command; use\n  one of start, status",

@@ -1,4 +1,4 @@
-"""The checks of recipes: one call beside another client that the test plays, and all schedules."""
+"""The checks of recipes, over all schedules."""
 
 from functools import partial
 
@@ -7,60 +7,14 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.findings import NotJudged, Refuted
-from consensus_lab.migrations.single_call import Case, Lost, same_answers, same_results
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.core.processors.prep import PrepRequestProcessor
 from consensus_lab.zookeeper.recipes.configuration import Follower
-from consensus_lab.zookeeper.recipes.naming import Counter
 from consensus_lab.zookeeper.teaching.exercises import recipe_checks
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients, every_schedule
-from consensus_lab.zookeeper.teaching.simulation.messages import Create, SetData
+from consensus_lab.zookeeper.teaching.simulation.messages import Create
 
 TEN = (Create("/n", data=b"10"),)
-
-
-class Careless(Counter):
-    async def add(self, amount):
-        while True:
-            try:
-                data, _ = await self.zk.get(self.path)
-                await self.zk.set(self.path, b"%d" % (int(data) + amount))
-                return int(data) + amount
-            except Exception:
-                continue
-
-
-class Polling(Follower):
-    async def newer(self, known):
-        while (data := (await again(self.zk.get, self.path))[0]) == known:
-            await self.zk.sleep(1)
-        return data
-
-
-def add(kind, zk):
-    return kind(zk, "/n").add(5)
-
-
-@pytest.mark.parametrize(("happens", "wrong", "right"), [(SetData("/n", b"20"), 15, 25), (Lost.ANSWER, 20, 15)])
-def test_what_happens_at_a_write_shows_a_careless_recipe(happens, wrong: int, right: int):
-    with pytest.raises(Refuted) as refuted:
-        same_results(Careless, add, [Case("alone", TEN), Case("disturbed", TEN, (happens,))], data=["/n"])
-    told = [f"returned {total}; /n = b'{total}'" for total in (wrong, right)]
-    assert str(refuted.value).splitlines() == [
-        f"Careless.add makes it {told[0]!r}, where ZooKeeper has {told[1]!r}",
-        "  The case that was tried: disturbed",
-    ]
-
-
-def test_recipes_with_other_requests_and_the_same_results_pass():
-    same_results(Careless, add, [Case("sent again", TEN, (Lost.REQUEST, Lost.REQUEST))], data=["/n"])
-    later = Case("later", TEN, then=((SetData("/n", b"10"),), (SetData("/n", b"11"),)))
-    same_results(Polling, lambda kind, zk: kind(zk, "/n").newer(b"10"), [later])
-
-
-def test_a_mistake_in_the_question_does_not_let_every_class_pass():
-    with pytest.raises(AttributeError):
-        same_answers(Careless, lambda kind, _: kind.no_such_rule(), [1])
 
 
 class Restless(Follower):
