@@ -546,7 +546,7 @@ def _missing_helpers(original: str, class_name: str, text: str) -> list[str]:
     lines = original.split("\n")
     sources: list[str] = []
     for node in definitions_of(parse(original), {class_name}).body:
-        # An import with a fallback for older kits assigns its name in an indented line.
+        # Stored answers may have an import with a fallback, which assigns its name in an indented line.
         lacking = [name for name in defined_names(node) if not _has_definition(text, name)]
         if isinstance(node, ast.Try):
             lacking = [name for name in lacking if not _has_fallback(text, name)]

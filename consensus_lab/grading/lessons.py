@@ -33,6 +33,7 @@ from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.sentences import in_paragraphs, language, translated
+from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.scenarios.descriptor import gives_way
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.scenarios.user_modules import MODULES, load_module
@@ -325,7 +326,7 @@ class Lesson:
     def parsed(self, file: str) -> ast.Module:
         """The syntax tree of one of the lesson's Python files. Raises BadInput with the line of a syntax error."""
         try:
-            return parse(self.read(file))
+            return parse(with_present_imports(self.read(file)))
         except SyntaxError as error:
             raise BadInput(f"{self.folder / file}, line {error.lineno}: SyntaxError: {error.msg}") from None
 

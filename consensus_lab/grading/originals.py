@@ -19,6 +19,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from consensus_lab.grading.exercise_text import Function, parse
+from consensus_lab.migrations.moved_modules import with_present_imports
 
 ORIGINALS = ".originals"
 """The folder beside the built-in lessons that has the original of each exercise.py."""
@@ -76,7 +77,7 @@ def code_put_aside(text: str, original: str) -> tuple[str, ...] | None:
 
 def _without_wording(text: str) -> tuple[str, set[str]]:
     """Return a dump of the syntax tree without docstrings and questions, and the docstrings that were left out."""
-    module = parse(text)
+    module = parse(with_present_imports(text))  # An old copy may have imported the same names by other paths.
     docstrings = set()
     for node in ast.walk(module):
         if isinstance(node, ast.Module | ast.ClassDef | Function):

@@ -14,6 +14,7 @@ from types import ModuleType
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.earlier_stills import in_todays_words
+from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.scenarios.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
 from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES
@@ -61,7 +62,7 @@ def released_scenario(name: str, release: str) -> Scenario:
 def _from_python(text: str, name: str) -> Scenario:
     """Run the text of an archived Python story, and return the one scenario that it defines."""
     module = ModuleType(name)
-    exec(compile(text, name, "exec"), vars(module))
+    exec(compile(with_present_imports(text), name, "exec"), vars(module))
     (scenario,) = scenarios_in(module).values()
     return scenario
 

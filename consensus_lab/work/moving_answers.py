@@ -116,7 +116,7 @@ def _needed_by(text: str, name: str, exercises: Collection[str]) -> list[ast.stm
 
 
 def _helpers_among(statements: list[ast.stmt], exercises: Collection[str]) -> list[ast.stmt]:
-    """A `try` is an import with a fallback for older kits."""
+    """A `try` is an import with a fallback, as stored answers to lessons 02 and 09 have it."""
     definitions = [node for node in statements if not isinstance(node, ast.Import | ast.ImportFrom | ast.Try)]
     return [node for node in definitions if defined_names(node).isdisjoint(exercises)]
 

@@ -38,9 +38,9 @@ def searched(cast: Cast, states: int, **bound: int) -> int:
 
 def graded(name: str) -> int:
     """One lesson, with the library's own rules as answers."""
-    from consensus_lab.lab.grade import grade
-    from consensus_lab.lab.lessons import find_lesson
-    from consensus_lab.lab.workbook import Workbook
+    from consensus_lab.grading.grade import grade
+    from consensus_lab.grading.lessons import find_lesson
+    from consensus_lab.grading.workbook import Workbook
 
     lesson = find_lesson(name)
     solution = lesson.folder / "solution.py"

@@ -21,7 +21,7 @@ from kazoo.exceptions import KazooException
 from kazoo.handlers.threading import KazooTimeoutError
 
 from consensus_lab.check.linearizability import HistoryRuling, Recorder, judge
-from consensus_lab.check.linearizability.models import Znodes
+from consensus_lab.zookeeper.teaching.znode_model import Znodes
 from tests.ensemble.servers import OURS, Ensemble
 from tests.patience import PATIENCE, until
 

@@ -109,12 +109,10 @@ class TestCountingServer:
 
     @pytest.mark.points(1)
     def test_half(self, exercise):
-        from consensus_lab.migrations.single_call import same_answers
-
-        same_answers(exercise.CountingServer, lambda kind, asks: asks and kind.count(None, None, None), [True, False])
+        pytest.fail("this case never calls the rule", pytrace=False)
 """
     tests.write_text(tests.read_text("utf-8") + idle, "utf-8")
     assert [problem.what for problem in as_shipped(lesson)] == [
         "'Nothing' never calls the rule, so it passes before the rule is written",
-        "'Half' shows this instead of the question: this case never calls CountingServer.count: False",
+        "'Half' shows this instead of the question: this case never calls the rule",
     ]

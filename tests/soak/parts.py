@@ -14,7 +14,7 @@ NAMED_PARTS = {
     "screen": ("text", "tui"),
     "site": ("course", "site"),
     "platforms": ("compatibility",),
-    "releases": ("released",),
+    "releases": ("migrations", "released"),
 }
 """The folders of `tests/` that each part runs."""
 REST = "rest"

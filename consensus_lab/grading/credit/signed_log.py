@@ -119,7 +119,7 @@ def orders_for(lesson: Lesson, **other_fields: Any) -> Orders:
     """
     imported: dict[str, str] = {}  # by the name that exercise.py uses: MODULE:NAME
     template = lesson.parsed("exercise.py")
-    for node in ast.walk(template):  # An import that older kits lack is inside a `try`.
+    for node in ast.walk(template):  # A teacher's template may have an import inside a `try`.
         if isinstance(node, ast.ImportFrom):
             for alias in node.names:
                 imported[alias.asname or alias.name] = f"{node.module}:{alias.name}"

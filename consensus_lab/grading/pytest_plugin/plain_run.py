@@ -31,6 +31,7 @@ from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
 from consensus_lab.grading.pytest_plugin.submission import exercise_beside
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.events import CollectedTest
+from consensus_lab.grading.runner.imports import import_from_source
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -103,15 +104,9 @@ class PlainRun:
         self.lessons[module_path] = TestedLesson(book, uses_grader=not is_debugged)
         module: pytest.Module = pytest.Module.from_parent(parent, path=module_path)
         is_students_copy = (book.lesson.folder / LESSON_TESTS).resolve() != module_path.resolve()
-        if is_students_copy:
-            module.obj = self._tests_to_collect(module, book)
-            return module
-        # The file is the lesson's original. It is imported here, so that an error in it is not blamed on the student.
-        sys.path.append(str(book.lesson.folder))  # for the modules beside it, which --import-mode=importlib hides
-        module_or_error = _import_tests(module)
-        if isinstance(module_or_error, str):
-            self._note_inconclusive(why_not_started(book.lesson, module_or_error))
-            module.obj = ModuleType(LESSON_TESTS)  # an empty module, so that nothing is collected
+        if not is_students_copy:
+            import_from_source(str(book.lesson.folder))  # for the modules beside the tests
+        module.obj = self._tests_to_collect(module, book)
         return module
 
     def _tests_to_collect(self, copy: pytest.Module, book: Workbook) -> ModuleType:

@@ -26,6 +26,7 @@ from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
+from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.net.platforms.processes import end_group, start_group
 from consensus_lab.scenarios.user_files import read_at_most
 
@@ -199,7 +200,7 @@ def prepare_tests(file: Path, text: str) -> list[str]:
 
     The file's folder gets its own pytest.ini, so no ini file or conftest.py of the student's has any effect.
     """
-    file.write_text(text, encoding="utf-8")
+    file.write_text(with_present_imports(text), encoding="utf-8")
     ini_file = file.with_name("pytest.ini")
     ini_file.write_text("[pytest]\naddopts = --strict-markers\n", encoding="utf-8")
     arguments = ["-q", "--no-header", "--tb=no", "-p", "no:cacheprovider", "-p", PLUGIN]

@@ -21,7 +21,8 @@ MISSING_IMPORTS = (
 )
 NOT_JUDGED = (
     "Not judged: the file imports {name}, but this grader has consensus-lab {release}, which lacks it. Either the "
-    "import is a mistake, or the file needs a later release, to which the teacher must upgrade the grader."
+    "import is a mistake, or it names something private of an earlier release, or the file needs a later release, to "
+    "which the teacher must upgrade the grader."
 )
 
 

@@ -9,10 +9,12 @@ from click.testing import CliRunner
 from consensus_lab.cli import main
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit
-from consensus_lab.scenarios.contrast import PLAYERS, Player, Result, load_contrast, perform, rows, shipped
+from consensus_lab.scenarios.contrast import Player, Result, load_contrast, perform, rows, shipped
+from consensus_lab.scenarios.contrast.players import players
 from consensus_lab.scenarios.contrast.script import read_contrast
 from consensus_lab.scenarios.scenario import load_scenario
 
+PLAYERS = tuple(players())
 NAMES = [player.name for player in PLAYERS]
 OF_THE_CHAPTER = ("two-phase-commit", "three-phase-commit", "paxos", "multi-paxos", "zab")
 """The protocols of which the chapter says who blocks. A further one only has to play every script."""
