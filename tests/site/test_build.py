@@ -164,8 +164,8 @@ def test_a_warning_of_mkdocs_fails_the_build(tmp_path, monkeypatch):
 def test_a_build_writes_nothing_among_its_sources(site):
     known = {".md", ".yml", ".js", ".css", ".svg", ".txt", ".mjs", ".py", ".pyc"}  # histories are text
     others = {path for path in SOURCES.rglob("*") if path.is_file() and path.suffix not in known}
-    # These folders hold templates, pins, and the archives of earlier releases. `mkdocs build` fills "site".
-    assert {path.relative_to(SOURCES).parts[0] for path in others} - {"site"} == {"theme", "editor", "simulators"}
+    # These folders hold templates and pins. `mkdocs build` fills "site".
+    assert {path.relative_to(SOURCES).parts[0] for path in others} - {"site"} == {"theme", "editor"}
     assert "<!-- trace: two-phase-commit/commits" in (SOURCES / "pages" / "two-phase-commit.md").read_text("utf-8")
 
 

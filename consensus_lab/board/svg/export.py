@@ -5,7 +5,7 @@ omits "details" if they add nothing. A page with Python asks only for the `Rendi
 has "details", even if that is empty, so that the page can tell that it has to ask for them.
 
 The rounds of a deck have bare pictures. Whoever shows one must also show the round's "variant", and its "caption" or
-its "violation". The rounds of archived simulators lack these keys, because their pictures say it all.
+its "violation".
 """
 
 from __future__ import annotations

@@ -122,7 +122,7 @@ def _environment() -> list[str]:
 SKIPPED = re.compile(r"[.#].*|.*~|__pycache__|_site|_lessons")
 """Matches hidden files, editors' backups, and the two folders inside an installed package that are listed apart."""
 STORY = re.compile(r"[\\/]stories[\\/]\d[^\\/]*\.(txt|py)$|[\\/]stills[\\/][^\\/]*\.toml$")
-SOURCE_FOLDERS = ("pages", "lessons", "theme", "editor", "simulators", "preview")
+SOURCE_FOLDERS = ("pages", "lessons", "theme", "editor", "preview")
 """The folders of `site/` that hold sources, besides the translations. Any other folder may be the output of mkdocs."""
 LESSON_SUFFIXES = (".py", ".md", ".txt", ".toml", ".po")
 APPEARANCE_SUFFIXES = (".js", ".css", ".html", ".svg")

@@ -23,7 +23,7 @@ from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.renderer import Renderer, renderer_for, warnings_of_mkdocs
 
 SEARCH_INDEX = "search/search_index.json"
-MAY_FOLLOW_LATER = ("trace", "step", "widget", "dial", "states", "transitions", "costs", "contrast", "scenarios")
+MAY_FOLLOW_LATER = ("trace", "step", "widget", "states", "transitions", "costs", "contrast", "scenarios")
 """The slow kinds of markers whose HTML also works if it is inserted into a page that has already been loaded."""
 PATIENCE = 0.5
 """For this many seconds, a page waits for figures other than its first one."""

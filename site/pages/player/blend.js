@@ -16,7 +16,7 @@
   /** @typedef {{x: number, y: number}} Point */
 
   /**
-   * Starts the animation from `before` to `after`. A picture of an archived simulator has no parts, and just appears.
+   * Starts the animation from `before` to `after`. A picture that follows a still, which has no parts, just appears.
    * @param {Element | null} before
    * @param {Element} after
    * @param {number} speed 1 is the normal speed

@@ -152,7 +152,7 @@
       const answered = this.#turn.then(async () => {
         do await this.start(); while (!this.#ready);
         signal?.throwIfAborted();
-        const answer = await this.#supplied(question, await this.#send({ question, fresh }, { late, ...options }), options);
+        const answer = await this.#supplied(question, await this.#send({ question, fresh }, { late, ...options }), { late, ...options });
         if (answer?.wrong) throw Object.assign(new Error(answer.wrong), { line: answer.line });
         return answer;
       });
@@ -161,15 +161,14 @@
     }
 
     // To open a link of an earlier release, Python may answer that it `needs` an archive. It gets each one once, and is
-    // asked again. That may start a second simulator, which takes as long as the first did.
+    // asked again.
     async #supplied(question, answer, options) {
       const worker = this.#worker, left = new Set(Object.keys(this.#files.sizes));
-      const slowly = { ...options, patience: BOOT, late: lab.tr("Python did not start within five minutes.") };
       while (left.delete(`${answer?.needs}.tgz`)) {
         const archive = await download(`${answer.needs}.tgz`);
         if (!this.#ready || worker !== this.#worker) throw new DOMException("", "AbortError"); // it was ended meanwhile
-        await this.#send({ archive }, slowly);
-        answer = await this.#send({ question }, slowly);
+        await this.#send({ archive }, options);
+        answer = await this.#send({ question }, options);
       }
       return answer;
     }

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from consensus_lab.check.fuzz.simulation import Run
+from consensus_lab.check.fuzz.simulation import FuzzRun
 from consensus_lab.check.trials import plans
 from consensus_lab.scenarios.catalogue import protocols
 from consensus_lab.scenarios.descriptor import BoundedSearch, built_in
@@ -186,13 +186,13 @@ def test_an_edit_of_three_phase_commit_without_a_backup_is_never_tried_with_one(
 
 @pytest.mark.soak_only(ci_runs="test_a_mistake_that_the_story_and_its_claims_overlook_is_refuted")
 def test_an_edit_that_multiplies_messages_is_refuted_before_they_fill_the_memory(monkeypatch):
-    advance = Run.advance
+    advance = FuzzRun.advance
 
     def watched(run, until):
         if run.pending > 1_000:
             pytest.fail("the run goes on, although its messages multiply")
         return advance(run, until)
 
-    monkeypatch.setattr(Run, "advance", watched)
+    monkeypatch.setattr(FuzzRun, "advance", watched)
     answers_old_nacks = edit("paxos/duel-without-end", "EagerProposer.heed", "nack.ballot ==", "nack.ballot !=")
     assert verdict_on(answers_old_nacks).ruling == "falsified"

@@ -34,8 +34,7 @@ class Checkout:
         self.folder = folder
         shutil.copytree(REPO / "consensus_lab", folder / "consensus_lab")
         copy_lessons(folder / "lessons")
-        # No test opens an old link here, so the large archived simulators are left out.
-        shutil.copytree(REPO / "site", folder / "site", ignore=shutil.ignore_patterns("site", "simulators"))
+        shutil.copytree(REPO / "site", folder / "site", ignore=shutil.ignore_patterns("site"))
         for edition in ("pages", "zh"):
             (folder / "site" / edition / f"{PAGE_NAME}.md").write_text(PAGE, "utf-8")
 

@@ -90,7 +90,7 @@ def test_a_marker_that_names_a_users_file_is_never_cached(tmp_path, monkeypatch)
 
 
 def test_the_output_of_mkdocs_is_no_input(tmp_path):
-    sources = shutil.copytree(SOURCES, tmp_path / "site", ignore=shutil.ignore_patterns("site", "simulators"))
+    sources = shutil.copytree(SOURCES, tmp_path / "site", ignore=shutil.ignore_patterns("site"))
     before = read_inputs(Contents(sources))
     for name in ("site/paxos.html", "public/player/player.js", "pages/.paxos.md.swp", "pages/paxos.md~"):
         (sources / name).parent.mkdir(parents=True, exist_ok=True)

@@ -76,7 +76,7 @@
     return [warnings, make("label", lab.tr("Your name"), name), button("work-pack.work-primary", lab.tr("Download the file to hand in"), download), said, advice];
   }
 
-  /** The form for a lesson alone. Graders of earlier releases read only such a pack. @param {any} bench */
+  /** The form for a lesson alone. @param {any} bench */
   function formForLesson(bench) {
     const { lesson, files, engine } = bench;
     const passed = lesson.exercises.filter((/** @type {any} */ each) => bench.markOf(each) === "passed").map((/** @type {any} */ each) => each.name);

@@ -156,7 +156,6 @@
       if (answer?.deck) {
         answer.deck.rounds = answer.deck.rounds.map((/** @type {object} */ round) => lab.withPictures(round, shapesOf));
       }
-      delete answer?.style;
       return answer;
     }
 
