@@ -72,6 +72,7 @@ extra:
       - player/laboratory.js
       - player/legend.js
       - player/player.js
+      - player/linked-run.js
       - player/links.js
       - player/playground.js
       - player/home.js

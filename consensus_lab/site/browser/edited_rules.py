@@ -23,6 +23,7 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.context import Rule, TimeLimit
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.migrations.moved import with_present_imports
 from consensus_lab.site.browser.editable_rules import Editable, function_in
 
 FILE = "your rule"
@@ -56,8 +57,19 @@ class Edits:
         self.changed_triggers: list[tuple[type, list[Rule]]] = []
         self.methods: set[str] = set()  # the names of the edited methods, without their classes
         self.lines: set[Line] = set()  # the lines that differ from the original
+        self.texts: dict[str, str] = {}  # by the names that the editor lists, which may differ from those in a link
         for name, text in texts.items():
-            self._add(_rule_named(rules, name), text)
+            rule = _rule_named(rules, name)
+            if rule.name != name and (rule.name in texts or rule.name in self.texts):
+                # Two rules of the link have become one, and neither text may silently replace the other.
+                raise _no_such_rule(name)
+            try:
+                self._add(rule, text)
+            except BadRule as error:
+                if len(texts) == 1:
+                    raise
+                raise BadRule(error.line, f"{name}: {failure_text(str(error))}") from None
+            self.texts[rule.name] = text
 
     def __bool__(self) -> bool:
         return bool(self._patches)
@@ -156,8 +168,12 @@ def _rule_named(rules: Mapping[str, Editable], name: str) -> Editable:
     method_name = name.rpartition(".")[2]
     candidates = [rule for rule in rules.values() if rule.function.__name__ == method_name]
     if len(candidates) != 1:
-        raise BadRule(None, tr("this figure has no rule {name}", name=name))
+        raise _no_such_rule(name)
     return candidates[0]
+
+
+def _no_such_rule(name: str) -> BadRule:
+    return BadRule(None, tr("this figure has no rule {name}", name=name))
 
 
 def _compile(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
@@ -180,7 +196,7 @@ def _compile(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
         class_definition = tree.body[0]
         assert isinstance(class_definition, ast.ClassDef)
         changed_lines = probe_changes(rule.name, rule.source, class_definition.body)
-        exec(compile(tree, FILE, "exec"), namespace)
+        exec(compile(with_present_imports(tree), FILE, "exec"), namespace)  # the text may come from an old link
     except SyntaxError as error:
         line = error.lineno - extra_lines if error.lineno else error.lineno
         raise BadRule(line, explained(f"{type(error).__name__}: {error.msg}", error)) from None

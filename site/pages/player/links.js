@@ -1,7 +1,7 @@
 // A link holds a run: the story, its cast, its choices and the edited rules, compressed, behind the # that no server is sent.
 // Rules are somebody else's code, so none runs until the reader has seen it and agreed.
 // Version 1 has only the texts of the choices. Version 2 has what `Run.saved` in consensus_lab/site/browser/live_story.py gives.
-// Version 3 differs only in the name of a free board. Version 4 names the release of its rules and that of its story.
+// Version 3 differs only in the name of a free board. Version 4 names its own release and that of its story.
 // consensus_lab/site/browser/links.py knows the releases of the earlier versions.
 (function (lab) {
   "use strict";
@@ -30,14 +30,12 @@
 
   async function linkTo(laboratory) {
     const { figure, story, edits } = laboratory, saved = await laboratory.ask({ ask: "way" });
-    const edition = editionOf(laboratory.edition);
+    const edition = { version: VERSION, ...laboratory.edition };
     const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify({ ...edition, story, edits, ...saved })));
     const text = btoa(Array.from(packed, (byte) => String.fromCharCode(byte)).join("")).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");
     await read(text); // its maker should hear of a link that nobody could open
     return `${location.href.split(/[?#]/)[0]}#${figure.id}&run=${text}`;
   }
-
-  function editionOf({ version, release, story_release }) { return { version, release, story_release }; }
 
   // Throws BadLink with a sentence, and any other error for a link that is damaged.
   async function read(text) {
@@ -45,13 +43,13 @@
     const packed = Uint8Array.from(atob(text.replace(/-/g, "+").replace(/_/g, "/")), (letter) => letter.charCodeAt(0));
     const run = JSON.parse(new TextDecoder().decode(await through(new DecompressionStream("deflate-raw"), packed)));
     if (run.version > VERSION) throw new BadLink(lab.tr("It was made by a newer version of the site."));
-    const { story, origin, left } = run, rules = Object.entries(run.edits), code = rules.flat();
-    const taken = run.taken.map((each) => (run.version === 1 ? [each, null] : each));
+    const { version, release, story_release, story, origin, left } = run, rules = Object.entries(run.edits), code = rules.flat();
+    const taken = run.taken.map((each) => (version === 1 ? [each, null] : each));
     const isTaken = (each) => each === null || (typeof each[0] === "string" && each[0].length <= MOST.choice && each[1] >= 0 && each[1] < 1e9);
     if (taken.length > MOST.steps || code.join("").length > MOST.code) throw tooLong();
     if (typeof story !== "string" || !STORY.test(story) || !taken.every(isTaken) || code.some((part) => typeof part !== "string")) throw new TypeError();
     if (UNSEEN.test(code.join(""))) throw new BadLink(lab.tr("Its code contains invisible characters."));
-    return { story, edition: editionOf(run), origin, left, taken, edits: Object.fromEntries(rules) };
+    return { story, edition: { version, release, story_release }, origin, left, taken, edits: Object.fromEntries(rules) };
   }
 
   // The buttons come after the code, so that nobody reaches them without passing all of it.
@@ -59,9 +57,7 @@
     const box = lab.element("div", "lab-panel lab-consent"), buttons = lab.element("div", "lab-row");
     const open = (edits) => async () => {
       box.remove();
-      if (!await laboratory.take({ ...run, edits })) return;
-      if (Object.keys(edits).length) laboratory.figure.querySelector(".lab-rules")?.setAttribute("open", ""); // the playground's fold
-      laboratory.panel.editor.show();
+      await lab.openLinkedRun(laboratory, { ...run, edits });
     };
     box.append(lab.element("p", "lab-status", lab.tr("This link contains code that someone has written. It has not run yet.")),
       lab.element("p", "", lab.tr("It would run in your browser, where it could use the network and change what this site has stored. Read it, and run it only if you trust it.")));
@@ -95,13 +91,13 @@
     figure.scrollIntoView();
     await player.ready;
     const { laboratory } = player;
-    figure.querySelector(".lab-consent")?.remove();
+    figure.querySelector(".lab-consent, .lab-link-report")?.remove();
     try {
       const run = await reading;
       const hasEdits = Object.keys(run.edits).length > 0;
       if (hasEdits && !laboratory.free) openInPlayground(text);
       else if (hasEdits) player.prepend(consent(laboratory, run));
-      else if (await laboratory.take(run)) laboratory.panel.editor?.show();
+      else await lab.openLinkedRun(laboratory, run);
     } catch (error) {
       laboratory.refuseLink(error instanceof BadLink ? error.message : lab.tr("It is damaged, or part of it was cut off when it was copied."));
     }

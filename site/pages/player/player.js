@@ -326,7 +326,7 @@
 
     key(event) {
       const action = KEYS[event.key];
-      const own = event.target.closest("select, summary, textarea, .lab-consent") || (event.key === " " && event.target.closest("button"));
+      const own = event.target.closest("select, summary, textarea, .lab-consent, .lab-link-report") || (event.key === " " && event.target.closest("button"));
       if (!action || own || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
       event.preventDefault();
       event.stopPropagation(); // the theme has keys of its own: s searches, and n opens the next page

@@ -59,7 +59,7 @@
     player.goRound(0);
     boards.disabled = false;
     boards.addEventListener("change", () => {
-      history.replaceState(null, "", `?board=${boards.value}`);
+      if (!lab.needsLinkInAddress(figure)) history.replaceState(null, "", `?board=${boards.value}`);
       open(boards.value);
     });
     const asked = new URLSearchParams(location.search).get("board");
