@@ -106,6 +106,7 @@
     const buttons = lab.element("div", "lab-row");
     buttons.append(lab.action("lab-close-report", lab.tr("Close"), close));
     box.append(buttons);
+    laboratory.figure.querySelector(".lab-link-report")?.remove(); // an earlier link may have finished opening since
     laboratory.player.prepend(box);
     laboratory.figure.scrollIntoView({ block: "start" });
   }

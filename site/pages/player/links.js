@@ -91,7 +91,7 @@
     figure.scrollIntoView();
     await player.ready;
     const { laboratory } = player;
-    figure.querySelector(".lab-consent, .lab-link-report")?.remove();
+    for (const box of figure.querySelectorAll(".lab-consent, .lab-link-report")) box.remove();
     try {
       const run = await reading;
       const hasEdits = Object.keys(run.edits).length > 0;

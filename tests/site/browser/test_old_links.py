@@ -74,7 +74,7 @@ def test_an_old_link_goes_on_as_a_figure_does_and_leaves_the_other_figures_alone
 
 
 def test_an_edited_rule_may_import_a_module_that_has_moved():
-    old_import = "from consensus_lab.zookeeper.errors import NoNodeError\n    "
+    old_import = "from consensus_lab.zookeeper.errors import Code\n    "
     edits = {rule: text.replace(GIVE_UP, GIVE_UP + old_import) for rule, text in HASTY.items()}
     told = ask("open", **link(2, TIMEOUT, edits))
     assert steps_of(told) == TIMEOUT
