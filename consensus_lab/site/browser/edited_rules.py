@@ -23,7 +23,7 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.context import Rule, TimeLimit
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.sentences import in_clauses, tr
-from consensus_lab.migrations.moved import with_present_imports
+from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.site.browser.editable_rules import Editable, function_in
 
 FILE = "your rule"
@@ -190,13 +190,14 @@ def _compile(rule: Editable, text: str) -> tuple[dict[str, Any], set[Line]]:
     linecache.cache[FILE] = (len(text), None, text.splitlines(keepends=True), FILE)  # for tracebacks
     extra_lines = 1  # The line `class Edited:` is not a line of the reader's text.
     try:
-        tree = ast.parse(f"class Edited:\n{body}\n", FILE)
+        # The text may come from an old link, and import a module that has moved since.
+        tree = ast.parse(with_present_imports(f"class Edited:\n{body}\n"), FILE)
         ast.increment_lineno(tree, -extra_lines)
         extra_lines = 0  # An error that only `compile` finds, such as a misplaced `break`, has the corrected number.
         class_definition = tree.body[0]
         assert isinstance(class_definition, ast.ClassDef)
         changed_lines = probe_changes(rule.name, rule.source, class_definition.body)
-        exec(compile(with_present_imports(tree), FILE, "exec"), namespace)  # the text may come from an old link
+        exec(compile(tree, FILE, "exec"), namespace)
     except SyntaxError as error:
         line = error.lineno - extra_lines if error.lineno else error.lineno
         raise BadRule(line, explained(f"{type(error).__name__}: {error.msg}", error)) from None
