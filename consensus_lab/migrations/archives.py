@@ -9,9 +9,6 @@ PACKAGE = Path(__file__).parents[1]
 ARCHIVES = PACKAGE / "migrations" / "stories"
 
 
-# -- stories -----------------------------------------------------------------------------------------------------------
-
-
 def archive_file(release: str) -> Path:
     """Where the stories of a release belong. A browser has the file only after the page has fetched it."""
     return ARCHIVES / f"{release}.json.gz"

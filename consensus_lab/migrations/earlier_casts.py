@@ -1,4 +1,4 @@
-"""How the casts of earlier releases differ from today's. This is only data, so any layer may import it."""
+"""How the casts of earlier releases differ from today's."""
 
 EARLIER_DEFAULTS = {
     "0.4.0": {"three-phase-commit": {"late_lock": "yes"}},

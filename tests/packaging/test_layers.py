@@ -58,6 +58,7 @@ FORBIDDEN = [
     ("zookeeper/serve", "from .. import teaching", "serve is not allowed to import consensus_lab.zookeeper.teaching"),
     ("tui", "from .. import cli", "consensus_lab.tui is not allowed to import consensus_lab.cli"),
     ("cli", "from ..site import browser", "Only the site imports its code for the browser BROKEN"),
+    ("tui", "from .. import migrations", "Only the readers of stored files import the migrations BROKEN"),
     ("attic", "from .. import kernel", "not listed as layers: - consensus_lab.attic"),
 ]
 

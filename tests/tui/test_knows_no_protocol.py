@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 BELOW = (
     "language installation whole_files kernel presentation sim scenarios narrator net.platforms board grading turns "
-    "steps work tui migrations"
+    "steps work tui"
 )
 ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
 OF_STEPS = {"Lock", "Part", "Report", "Turn"}
