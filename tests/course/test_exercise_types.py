@@ -33,10 +33,6 @@ def answered(lesson: Lesson) -> str:
     for each in (node for node in shipped.body if isinstance(node, ast.ClassDef)):
         each.body += [helper for (owner, _), helper in answers.items() if owner == each.name]
     shipped.body[1:1] = [line for line in solved.body[1:] if not isinstance(line, ast.ClassDef)]
-    for statement in shipped.body:
-        if isinstance(statement, ast.Try):
-            # This import has a fallback for older kits. `unparse` would drop the `type: ignore` that the fallback has.
-            statement.handlers[0].body = [ast.Raise()]
     return f"# mypy: disable-error-code=override\n{ast.unparse(shipped)}"  # signatures are checked in the shipped file
 
 
