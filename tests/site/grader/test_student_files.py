@@ -72,7 +72,7 @@ def test_files_open_as_people_save_them(files):
 
 
 def test_an_undeclared_encoding_is_read_as_the_grader_reads_it():
-    assert opened({"exercise.py": TEXT.encode("cp1252")})["files"] == {"exercise.py": TEXT}
+    assert opened({"exercise.py": TEXT.encode("cp1252")})["files"] == {"exercise.py": TEXT.replace("é", r"\xe9")}
 
 
 def test_a_declared_encoding_is_read_and_declared_anew():
@@ -86,7 +86,8 @@ def test_a_declared_encoding_is_read_and_declared_anew():
         ({}, "no Python file"),
         ({"a.zip": b"PK"}, "cannot read a.zip: it is not a complete zip"),
         ({"exercise.py": LOG.encode()}, "belongs to lesson 21_log"),
-        ({"exercise.py": TEXT.encode("utf-16-le")}, "Save it with the UTF-8 encoding"),
+        ({"exercise.py": f"{TEXT}\0".encode()}, "Save it with the UTF-8 encoding"),
+        ({"exercise.py": f"{TEXT}côté = 1\n".encode("cp1252")}, "The encoding of exercise.py is not UTF-8"),
         ({"a/exercise.py": SOLVED.encode(), "b/exercise.py": SOLVED.encode() + b"# b"}, "several files"),
     ],
 )

@@ -15,6 +15,7 @@ from typing import Any
 
 from consensus_lab.grading.lessons import FILES
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
+from consensus_lab.grading.runner.stray_bytes import encoding_trouble_of
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -199,6 +200,9 @@ def _uploaded(chosen: dict[str, str]) -> Iterator[Work]:
 
 def _read_text(file: Path) -> str:
     """Return the text of an uploaded file, decoded as `grade` decodes it. Raises BadInput if it is not a text."""
+    trouble = encoding_trouble_of(file)
+    if trouble:  # The page would keep only the escapes, so the student could no longer convert the file.
+        raise BadInput(trouble)
     text = python_text(file.read_bytes())
     if "\0" not in text:
         return text

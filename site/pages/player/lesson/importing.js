@@ -5,19 +5,27 @@
 
   const { make, dialog, keep, same } = lab.lesson;
   const MOST_BYTES = 40e6; // more than a browser stores
-  /** @type {Record<number, string>} By the first byte of a byte order mark. */
-  const ENCODINGS = { 255: "utf-16le", 254: "utf-16be" };
 
   /** @param {any} record */
   const hasWriting = (record) => Object.keys(record.writes).length > 0;
 
+  /** Unlike `Blob.text`, a FileReader also reads UTF-16. @param {Blob} blob @returns {Promise<string>} */
+  function textOf(blob) {
+    return new Promise((resolve, reject) => {
+      const reader = new FileReader();
+      reader.addEventListener("load", () => resolve(/** @type {string} */ (reader.result)));
+      reader.addEventListener("error", () => reject(reader.error));
+      reader.readAsText(blob);
+    });
+  }
+
   /** @param {File} file */
   async function readExport(file) {
     const { name } = file;
-    const bytes = new Uint8Array(await file.slice(0, MOST_BYTES).arrayBuffer());
+    const text = await textOf(file.slice(0, MOST_BYTES));
     let all = null;
     try {
-      all = JSON.parse(new TextDecoder(ENCODINGS[bytes[0]]).decode(bytes));
+      all = JSON.parse(text);
     } catch {
       // It is refused below.
     }
