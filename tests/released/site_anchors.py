@@ -4,6 +4,7 @@
 """
 
 import json
+import re
 from html.parser import HTMLParser
 from pathlib import Path
 from tempfile import TemporaryDirectory
@@ -12,24 +13,23 @@ from consensus_lab.site.build import build
 
 LINKED_TAGS = ("h1", "h2", "h3", "h4", "h5", "h6", "figure", "dt", "details")
 """The theme and the drawings give ids to other elements, too, but no page offers a link to those."""
+KEPT_FOR_OLD_LINKS = re.compile(r'<(?:a class="moved"|span) id="([^"]+)"[^>]*></(?:a|span)>')
 
 
 class Page(HTMLParser):
     def __init__(self, file: Path) -> None:
         super().__init__()
         self.ids: list[str] = []
-        self.anchors: list[str] = []
-        self.feed(file.read_text("utf-8"))
+        text = file.read_text("utf-8")
+        self.anchors: list[str] = KEPT_FOR_OLD_LINKS.findall(text)
+        self.feed(text)
 
     def handle_starttag(self, tag: str, attrs: list[tuple[str, str | None]]) -> None:
-        attributes = dict(attrs)
-        anchor = attributes.get("id")
+        anchor = dict(attrs).get("id")
         if not anchor:
             return
         self.ids.append(anchor)
-        is_offered = tag in LINKED_TAGS and not anchor.startswith("__")
-        is_kept_for_old_links = attributes.get("class") == "moved" or (tag == "span" and len(attributes) == 1)
-        if is_offered or is_kept_for_old_links:
+        if tag in LINKED_TAGS and not anchor.startswith("__"):
             self.anchors.append(anchor)
 
 
