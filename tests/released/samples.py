@@ -125,7 +125,7 @@ def _after_rounds(shown: Json, count: int) -> Json:
 
 def _write_link(name: str, story: str, edition: Json, shown: Json, edits: dict[str, str]) -> None:
     """Write what "Copy a link" packs at the end of the run that an answer has shown."""
-    link = {**edition, "story": story, "edits": edits, **ask("way", **_end_of(shown))}
+    link = {"version": 4, **edition, "story": story, "edits": edits, **ask("way", **_end_of(shown))}
     Path(f"{name}.link").write_text(json.dumps(link), "utf-8")
 
 
