@@ -14,13 +14,15 @@ from typing import TYPE_CHECKING
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import Record
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.releases import archive_file, archive_of, current_release
+from consensus_lab.scenarios.releases import archive_file, archive_of, current_release, release_number
 
 if TYPE_CHECKING:
     from consensus_lab.scenarios.scenario import Scenario
 
 LAST_WITH_LATE_LOCK = "0.4.0"
 LAST_WITHOUT_RELEASE = "0.5.0"  # the last release whose files did not name their release
+LAST_WITH_IMPLIED_LOCK = "0.12.0"  # the last release in which a method `execute` implied the late lock
+FIRST_PARTICIPANT = "p1"
 THREE_PHASE_COMMIT = "three-phase-commit"
 PARAMETER = ("late_lock", "yes")
 """With this parameter, today's cast locks as all its variants did up to 0.4.0."""
@@ -58,7 +60,11 @@ def with_guessed_release(story: Scenario, text: str, where: str) -> Scenario:
     `story` is the scenario, `text` the content of its file, and `where` the file's name. If it seems to be from 0.4.0,
     return it with that release's behavior (locking only at PreCommit) and with a warning.
     """
-    if story.release or not has_changed_its_lock(story.cast):
+    if not has_changed_its_lock(story.cast):
+        return story
+    if _relies_on_execute(story):
+        return replace(story.as_in(LAST_WITH_LATE_LOCK), release=story.release)
+    if story.release:
         return story
     release = likely_release(text)
     if release != LAST_WITH_LATE_LOCK:
@@ -69,6 +75,15 @@ def with_guessed_release(story: Scenario, text: str, where: str) -> Scenario:
     if old_story.perform().failure and not story.perform().failure:
         return story  # It passes only with today's behavior, so somebody has already adapted it.
     return replace(old_story, warning=guess_warning(where))
+
+
+def _relies_on_execute(story: Scenario) -> bool:
+    """Whether a participant has a method `execute`, which would never run without the late lock."""
+    if story.release and release_number(story.release) > release_number(LAST_WITH_IMPLIED_LOCK):
+        return False
+    participant = type(story.cast.processes.get(FIRST_PARTICIPANT))
+    locks_late_already = any(base.__name__ == "LateLockParticipant" for base in participant.__mro__)
+    return hasattr(participant, "execute") and not locks_late_already
 
 
 def _classes_of(cast: Cast) -> list[type]:

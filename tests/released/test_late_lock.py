@@ -41,10 +41,12 @@ def test_a_trace_of_a_students_participant_is_repeated_and_can_be_saved_again(na
         assert (replayed.diverged, replayed.changed) == (None, None)
 
 
-def test_a_rule_that_overrides_execute_runs_at_precommit():
-    performance = load_scenario(str(STORED / "hasty.txt")).perform()
+@pytest.mark.parametrize(("head", "calls"), [("", 2), ("release: 0.12.0\n", 2), ("release: 0.13.0\n", 0)])
+def test_a_rule_that_overrides_execute_runs_at_precommit_in_an_older_story(head: str, calls: int, tmp_path: Path):
+    (tmp_path / "exercise.py").write_bytes((STORED / "exercise.py").read_bytes())
+    performance = performed(tmp_path, head + (STORED / "hasty.txt").read_text("utf-8"))
     assert performance.succeeded
-    assert sum("append Prepared" in step.outcome for step in performance.trace) == 2
+    assert sum("append Prepared" in step.outcome for step in performance.trace) == calls
 
 
 def test_a_script_that_expects_free_data_fails_in_python_and_is_told_a_fix_that_works(tmp_path: Path):
