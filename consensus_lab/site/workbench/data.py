@@ -19,6 +19,7 @@ from consensus_lab.grading.tasks import available_calls, experiment_after, parts
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.migrations.blanks import CHECKSUMS
+from consensus_lab.migrations.lesson_editions import edition_for
 from consensus_lab.migrations.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
@@ -62,7 +63,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
     return {
         "name": lesson.name,
         "title": lesson.title,
-        "edition": version,
+        "edition": edition_for(version),
         "project": lesson.is_project,
         "opens_on_editor": opens_on_editor(lesson),
         "opens_with_first_stage": opens_with_first_stage(lesson),
