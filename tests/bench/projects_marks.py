@@ -25,8 +25,8 @@ from consensus_lab.grading.rerun import Replayed, rerun, suspect_of
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
-from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.migrations.failure_messages import command_in
+from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
 

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.lessons import course, find_lesson
 from consensus_lab.grading.loading import load_remainder
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.language.bad_input import BadInput
@@ -102,10 +102,10 @@ def test_a_misspelled_name_in_an_old_import_costs_only_that_name(tmp_path):
 
 
 def test_a_file_of_today_is_left_as_it_is():
-    for file in REPO.glob("lessons/*/*.py"):
-        if file.name != "exercise.py":  # Somebody may have answered there.
-            text = file.read_text("utf-8")
-            assert with_present_imports(text) == text, file
+    for lesson in course():
+        for name in ("exercise.py", "solution.py", "test_exercise.py"):
+            text = lesson.read(name)
+            assert with_present_imports(text) == text, (lesson.name, name)
 
 
 def test_any_text_keeps_the_numbers_of_its_lines(first_seed, amount):

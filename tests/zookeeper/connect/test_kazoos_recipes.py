@@ -160,8 +160,7 @@ def test_even_the_shortest_timeout_gets_what_is_free(stage: Stage, monkeypatch: 
         assert await zk.Lock("/l").acquire(timeout=1e-9)
         assert await zk.Semaphore("/s").acquire(timeout=1e-9)
 
-    for module in "kazoo_recipes", "kazoo_locks":
-        monkeypatch.setattr(f"consensus_lab.zookeeper.connect.{module}.FIRST_TRY_TIMEOUT", PATIENCE)
+    monkeypatch.setattr("consensus_lab.zookeeper.connect.kazoo_recipes.FIRST_TRY_TIMEOUT", PATIENCE)
     stage.play(story)
 
 
@@ -175,8 +174,7 @@ def test_a_timeout_also_ends_a_call_without_a_connection(stage: Stage, monkeypat
                 await zk.Lock("/l").acquire(timeout=0.01)
             await zk.close()
 
-    for module in "kazoo_recipes", "kazoo_locks":
-        monkeypatch.setattr(f"consensus_lab.zookeeper.connect.{module}.FIRST_TRY_TIMEOUT", 0.02)
+    monkeypatch.setattr("consensus_lab.zookeeper.connect.kazoo_recipes.FIRST_TRY_TIMEOUT", 0.02)
     stage.play(story)
 
 

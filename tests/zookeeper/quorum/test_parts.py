@@ -42,7 +42,7 @@ HOOKS = (
     *("fault_of_leader", "fault_of_learner", "takes_batches", "one_by_one", "propose_batch", "forward"),
     *("send_to_leader", "take_requests", "take_forwarded", "follow_proposals", "follow_commits", "hear_acks"),
 )
-"""The methods that version 0.5.0 added to the lesson's `Peer`, and called for a batch of writes at a follower."""
+"""The public methods that `QuorumPeer` adds to the lesson's `Peer`, and calls for a batch of writes at a follower."""
 
 
 class Batching(QuorumPeer):

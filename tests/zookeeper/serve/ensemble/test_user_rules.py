@@ -97,17 +97,11 @@ def test_an_observer_may_stand_for_election_by_a_wrong_rule():
     assert peer.initial_vote() == Vote(0, Zxid(2, 7), 4)
 
 
-class Counting(QuorumPeer):
-    def commit_acked(self, ctx: Context) -> None:
-        """What committed a batch in version 0.4.0."""
-
-
 @pytest.mark.parametrize(
     ("classes", "sentence"),
     [
         ([Acceptor], "Acceptor is not a server of the protocols election or zab"),
         ([Founding], "Founding defines begin, which belongs to a server without ZAB"),
-        ([Counting], "Counting defines commit_acked, which no server calls"),
     ],
 )
 def test_what_makes_no_server_is_refused(classes, sentence):

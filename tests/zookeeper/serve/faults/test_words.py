@@ -149,7 +149,7 @@ def test_a_person_gets_history_whole_words_and_an_answer_to_each(
         "server 1 is down: nothing to\n  pause",
         "starting server 1",
     ]
-    assert (tmp_path / "history").read_text() == "sta\np 1\nstart 1\n"
+    assert (tmp_path / "history").read_text() == "sta\npau 1\nstart 1\n"
 
 
 def test_a_session_may_be_shortened_as_on_the_screen(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
