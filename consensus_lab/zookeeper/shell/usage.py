@@ -7,7 +7,6 @@ help, its parser and the completion of its options are made from this line.
 from __future__ import annotations
 
 import codecs
-import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
@@ -15,7 +14,7 @@ from itertools import chain
 from typing import BinaryIO
 
 from consensus_lab.language.bad_input import MOST_CITED, BadInput, cited
-from consensus_lab.language.decoding import line_of_error
+from consensus_lab.language.decoding import encoding_of, line_of_error
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.wire.numbers import MAX_INT, MAX_LONG
 
@@ -174,7 +173,7 @@ def script_lines(script: BinaryIO) -> Iterator[str]:
     lines_read = 0
     unfinished_line = ""
     try:
-        for text in codecs.iterdecode(chain([beginning], script), json.detect_encoding(beginning)):
+        for text in codecs.iterdecode(chain([beginning], script), encoding_of(beginning)):
             *lines, unfinished_line = (unfinished_line + text).split("\n")
             yield from lines
             lines_read += len(lines)
