@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-import runpy
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -18,6 +17,7 @@ from typing import Any
 import pytest
 from kazoo.exceptions import LockTimeout
 
+from consensus_lab.scenarios import user_modules
 from consensus_lab.zookeeper.client import CreateMode, NoNodeError
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.basics import children_of
@@ -73,8 +73,8 @@ def servers(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFac
 
 @cache
 def classes_in(file: Path) -> dict[str, type]:
-    names = runpy.run_path(str(file), run_name="solution")
-    return {name: kind for name, kind in names.items() if inspect.isclass(kind) and kind.__module__ == "solution"}
+    """The file may be that of an earlier release, so our loader must read it."""
+    return user_modules.classes_in(user_modules.load_module(file))
 
 
 def solution(lesson: str, name: str) -> type:
