@@ -121,6 +121,14 @@ def test_a_file_that_then_does_not_parse_is_not_judged(book, code):
 
 
 @pytest.mark.long
+def test_a_stray_name_outside_of_all_exercises_costs_nothing_and_is_explained(book):
+    book.exercise.write_bytes((PING.read("solution.py") + "变量 = 1\n").encode("gbk"))
+    output = " ".join(invoke("grade", "ada").output.split())
+    assert "9 of 9 points" in output
+    assert "The encoding of exercise.py is not UTF-8" in output
+
+
+@pytest.mark.long
 def test_the_same_holds_for_a_module_of_the_student(book):
     answer(book, "ctx.send(self.server, request_for(seat))", first_line="from helpers import request_for\n")
     Path("ada/helpers.py").write_text("def request_for(座位): ...\n", "gbk")

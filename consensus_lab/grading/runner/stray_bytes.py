@@ -50,4 +50,6 @@ def with_encoding_excused(report: Report, trouble: str) -> Report:
             results.append(replace(result, status="unjudged", message=message, parts=None, picture=None))
         else:
             results.append(result)
+    if tuple(results) == report.results:  # Every test has passed, so only a note tells of the code that was left out.
+        return replace(report, warnings=(*report.warnings, trouble))
     return replace(report, results=tuple(results), errors=())
