@@ -54,6 +54,8 @@ def test_plain_pytest_runs_the_tests_of_the_lesson(lesson: Path):
     shutil.copy(find_lesson("two-phase-commit").folder / "conftest.py", lesson)
     ran = run("-m", "pytest", "-q", "-k", "Counting", folder=lesson)
     assert ran.returncode == 0, ran.stdout
+    assert "matters only if you have added tests" in " ".join(ran.stdout.split())
+    assert "ModuleNotFoundError" not in ran.stdout
 
 
 def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_points(tmp_path: Path):

@@ -32,6 +32,7 @@ from consensus_lab.grading.pytest_plugin.submission import exercise_beside
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.runner.imports import import_from_source
+from consensus_lab.grading.runner.later_release import missing_import
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -42,6 +43,10 @@ from consensus_lab.scenarios.user_modules import load_module
 DIFFERS = (
     "Your test_exercise.py is older than the lesson's, or has been changed. The points come from the lesson's own "
     "tests, as with 'consensus-lab grade'. To run a test that you have changed, rename it."
+)
+OLD_IMPORT = (
+    "{file} imports {name}, which this release lacks. That matters only if you have added tests of your own there, "
+    "because they don't run until you correct the import."
 )
 NOT_IN_THE_LESSON = (
     "Some tests with points failed, but they are not the lesson's own and do not count. Add -rx to see why."
@@ -123,7 +128,9 @@ class PlainRun:
         self.notes.append(tr(DIFFERS))
         module_or_error = _import_tests(copy)
         if isinstance(module_or_error, str):
-            self.notes.append(f"{relative_to_cwd(copy.path)}: {module_or_error}")
+            file = relative_to_cwd(copy.path)
+            missing = missing_import(module_or_error)
+            self.notes.append(tr(OLD_IMPORT, file=file, name=missing) if missing else f"{file}: {module_or_error}")
             return lesson_tests
         self._changed_copies[copy.path] = module_or_error.__name__
         return _merged_tests(lesson_tests, module_or_error)

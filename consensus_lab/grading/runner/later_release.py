@@ -26,15 +26,20 @@ NOT_JUDGED = (
 )
 
 
-def _why_release_cannot_judge(error: str) -> str:
-    """Explain an error on loading by a name that this release lacks. Empty if that is not what happened."""
+def missing_import(error: str) -> str:
+    """The module or name of ours that an error on loading has missed. Empty if the error is of another kind."""
     for pattern in MISSING_IMPORTS:
         found = pattern.search(error)
         if found:
             path = [found["module"], found.groupdict().get("name")]
-            advice = tr(NOT_JUDGED, name=".".join(filter(None, path)), release=__version__)
-            return f"{advice}\n{error}"
+            return ".".join(filter(None, path))
     return ""
+
+
+def _why_release_cannot_judge(error: str) -> str:
+    """Explain an error on loading by a name that this release lacks. Empty if that is not what happened."""
+    name = missing_import(error)
+    return f"{tr(NOT_JUDGED, name=name, release=__version__)}\n{error}" if name else ""
 
 
 def with_later_release_excused(report: Report) -> Report:
