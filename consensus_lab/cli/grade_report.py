@@ -582,8 +582,11 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
     if len(boards) == 1:
         yield tr("{offer}: use learn run {typed}, or press m in learn.", offer=boards[0].offer, typed=book.typed)
         return
+    absent = {exercise.number for exercise in book.absent}  # A copy from an earlier release may lack an exercise.
     for board in boards:
-        yield tr("{offer}: use learn run {typed} {number}.", offer=board.offer, typed=book.typed, number=board.number)
+        if board.number not in absent:
+            sentence = "{offer}: use learn run {typed} {number}."
+            yield tr(sentence, offer=board.offer, typed=book.typed, number=board.number)
 
 
 def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:

@@ -36,6 +36,7 @@ from consensus_lab.grading.projects.used_files import companions, handed_in_as, 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
+from consensus_lab.migrations import template_imports
 from consensus_lab.migrations.guessed_encodings import FORMER_READERS
 from consensus_lab.scenarios import remembered
 from consensus_lab.scenarios.user_files import (
@@ -422,7 +423,7 @@ class Workbook:
             if version == _checksum(b""):
                 continue  # Its class is missing or half-written.
             stored = progress.get("versions", {}).get(name, version)  # The earliest releases stored no checksums.
-            if stored != version and stored in self._former_checksums(name):
+            if stored != version and stored in self.former_versions(name):
                 stored = version
             if name in progress.get("passed", ()) and stored == version:
                 verdicts[name] = "passed"
@@ -430,9 +431,11 @@ class Workbook:
                 verdicts[name] = "failed"
         return verdicts
 
-    def _former_checksums(self, name: str) -> Iterator[str | None]:
+    def former_versions(self, name: str) -> Iterator[str | None]:
         """The other checksums with which an earlier release may have stored a pass of the exercise's present code."""
         readers: list[Callable[[bytes], str]] = [python_text]
+        if self.lesson.name in template_imports.CHANGES:
+            readers.append(lambda data: template_imports.with_former_imports(python_text(data), self.lesson.name))
         with suppress(OSError):
             files = (self.exercise, *own_modules(self.lesson, self.exercise))
             if any(line_with_stray_byte(file.read_bytes()) for file in files):

@@ -134,7 +134,13 @@ def answers_only_in(book: Workbook, other: Workbook | None) -> list[str]:
     names = []
     for name in answers:
         has_same_code = name in other_answers and method_in(text, name) == method_in(other_text, name)
-        if not has_same_code or versions.get(name) != other_versions.get(name):
+        # One of the files may be a copy from an earlier release, with other import lines.
+        has_same_version = (
+            versions.get(name) == other_versions.get(name)
+            or versions.get(name) in other.former_versions(name)
+            or other_versions.get(name) in book.former_versions(name)
+        )
+        if not (has_same_code and has_same_version):
             names.append(name)
     return names
 

@@ -14,12 +14,16 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.cli.grade_report import _own_board_lines
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.opening import open_workbook
 from consensus_lab.work.reader import opened
+from consensus_lab.work.written import answers_only_in
 from tests.cli.test_commands import invoke
+from tests.released.history import COMMITS, source_of
 from tests.work.students import found_in
 
 STORED = Path(__file__).parent / "0.12.0"
@@ -70,6 +74,23 @@ def repository(tmp_path: Path) -> Path:
 def test_stored_passes_still_count(lesson: str, repository: Path):
     book = open_workbook(str(repository / FOLDERS[lesson]))
     assert book.passed == set(stored_progress(lesson)["passed"]) != set()
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("lesson", STARTED)
+def test_passes_still_count_after_git_has_merged_our_new_import_lines(lesson: str, repository: Path):
+    old_template = Path(source_of(COMMITS["0.12.0"]).name, "lessons", ".originals", f"{lesson}.py")
+    book = open_workbook(str(repository / lesson))
+    subprocess.run(["git", "merge-file", book.exercise, old_template, book.lesson.template], check=True)
+    assert answers_to(lesson, repository) != answers_to(lesson)
+    assert book.passed == set(stored_progress(lesson)["passed"])
+
+    unmerged = Workbook(book.lesson, REPOSITORY / lesson / "exercise.py")
+    assert answers_only_in(book, unmerged) == answers_only_in(unmerged, book) == []
+
+    merged_text = book.exercise.read_text("utf-8")
+    book.exercise.write_text(merged_text.replace("from consensus_lab.", "from elsewhere."), "utf-8")
+    assert book.passed == set()
 
 
 @pytest.mark.soak(
@@ -178,3 +199,13 @@ def test_a_run_that_was_exported_as_json_is_replayed():
     replayed = invoke("replay", str(STORED / "exported_run.json"))
     assert replayed.exit_code == 0, replayed.output
     assert "Book(A1)" in replayed.output
+
+
+@pytest.mark.long
+def test_no_board_is_offered_for_an_exercise_that_an_older_copy_lacks(repository: Path):
+    book = open_workbook(str(repository / "09_sessions"))
+    assert "ListedWorker" in " ".join(_own_board_lines(book))
+    book.exercise.write_text(book.text.partition("class ListedWorker")[0].replace("ListedWorker", ""), "utf-8")
+    book.exercise.with_name("test_exercise.py").unlink(missing_ok=True)
+    book.remember(passed=[])
+    assert "ListedWorker" not in " ".join(_own_board_lines(book))
