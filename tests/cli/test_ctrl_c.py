@@ -43,7 +43,7 @@ def on_import(is_it, then=press):
 {plan}
 """
 PLANS = {
-    "the first import": "on_import('consensus_lab.exit_codes'.__eq__)",
+    "the first import": "on_import(lambda name: 'consensus_lab' in sys.modules)",
     "the command line": "on_import('click'.__eq__)",
     "the command": "on_import('consensus_lab.kernel.message'.__eq__)",
     "a class is made": "on_import('click'.__eq__, lambda: type('Any', (), {'field': Wrapped()}))",

@@ -122,7 +122,7 @@ def test_a_file_that_then_does_not_parse_is_not_judged(book, code):
 
 @pytest.mark.long
 def test_a_stray_name_outside_of_all_exercises_costs_nothing_and_is_explained(book):
-    book.exercise.write_bytes((PING.read("solution.py") + "变量 = 1\n").encode("gbk"))
+    book.exercise.write_bytes((PING.read("solution.py") + "\n\n变量 = 1\n").encode("gbk"))
     output = " ".join(invoke("grade", "ada").output.split())
     assert "9 of 9 points" in output
     assert "The encoding of exercise.py is not UTF-8" in output

@@ -63,7 +63,7 @@ def test_a_cut_of_no_link_in_one_seed_hides_no_fault_in_the_next():
 
     def plot(director):
         director.cut(cast.servers, next(receivers))
-        director.run.claims.check()  # as the plots of released projects do
+        director.run.monitor.check()
         yield Wait(0.01)
 
     failure = Campaign(cast, (), schedule=Directed("", "", (Mix(),), plot=plot)).run([1, 1, 2])
