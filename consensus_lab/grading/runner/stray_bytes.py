@@ -9,14 +9,17 @@ from __future__ import annotations
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from consensus_lab.grading.exercise_text import syntax_error_in
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import MOST_CHARACTERS, line_with_stray_byte, python_text, read_whole
+
+if TYPE_CHECKING:
+    from consensus_lab.grading.reports import Report  # It imports the simulator, which the start page does without.
 
 WRONG_ENCODING = (
     "The encoding of {file} is not UTF-8 (see line {line}), and Python cannot read the file. Save it with the UTF-8 "
