@@ -3,6 +3,7 @@
 import shutil
 import subprocess
 import sysconfig
+import tomllib
 from pathlib import Path
 
 import pytest
@@ -26,6 +27,13 @@ def lint_imports(folder: Path) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=folder, capture_output=True, text=True, timeout=60, check=False)
 
 
+def readers_of_stored_files() -> list[list[str]]:
+    """The parts of each module's path that the contract on the migrations names. All of them must exist."""
+    contracts = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))["tool"]["importlinter"]["contracts"]
+    (contract,) = [each for each in contracts if each.get("protected_modules") == ["consensus_lab.migrations"]]
+    return [reader.split(".") for reader in contract["allowed_importers"]]
+
+
 @pytest.fixture
 def empty_package(tmp_path: Path) -> Path:
     """A package with every layer and no code, under the same contract."""
@@ -34,6 +42,11 @@ def empty_package(tmp_path: Path) -> Path:
         folder = tmp_path / "consensus_lab" / layer
         folder.mkdir()
         (folder / "__init__.py").touch()
+    for reader in readers_of_stored_files():
+        for length in range(2, len(reader) + 1):
+            folder = tmp_path.joinpath(*reader[:length])
+            folder.mkdir(exist_ok=True)
+            (folder / "__init__.py").touch()
     return tmp_path
 
 
