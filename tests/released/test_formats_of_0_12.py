@@ -22,6 +22,7 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.opening import open_workbook
 from consensus_lab.work.reader import opened
 from consensus_lab.work.written import answers_only_in
+from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 from tests.cli.test_commands import invoke
 from tests.released.history import COMMITS, source_of
 from tests.work.students import found_in
@@ -115,6 +116,18 @@ def test_the_old_import_line_of_lesson_16_is_not_taken_for_cheating(repository: 
     report = json.loads(Path("report.json").read_bytes())
     assert (graded.exit_code, report["borrowed"], report["suspicious"]) == (0, [], [])
     assert report["score"] == stored_progress("16_ensemble")["points"]["Forecast"]
+
+
+@pytest.mark.long
+def test_real_servers_get_the_classes_of_an_answer_with_an_old_import_line(repository: Path):
+    assert {"MyPeer", "AnyServer"} <= {kind.__name__ for kind in rules_in([repository / "16_ensemble"]).classes()}
+
+
+@pytest.mark.long
+def test_a_sweep_gives_an_answer_with_old_import_lines_its_points():
+    Path("class").mkdir()
+    Path("class", "zoe.py").write_bytes(answers_to("12_locks"))
+    assert "24/24" in output_of("sweep", "submissions", "class", "--workers", "1")
 
 
 @pytest.mark.long
