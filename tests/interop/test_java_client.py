@@ -82,9 +82,11 @@ def test_its_watches_are_restored_after_a_restart_of_the_server(tmp_path: Path) 
         client.wait_for("Created /ready")
         server.restart()
         connect(client)
-        client.say("set /p 2", "create /p/child", "create /later", "ls /")
+        client.say("set /p 2", "create /p/child", "create /later")
         client.wait_for("type:NodeDataChanged path:/p")
         client.wait_for("type:NodeCreated path:/p/child")
+        client.wait_for("type:NodeCreated path:/later")
+        client.say("ls /")  # Another thread prints the events, so an earlier listing could overtake them.
         client.wait_for("[later, mine, p, ready, zookeeper]")
 
 
