@@ -361,14 +361,17 @@ def excuse_absent(book: Workbook, events: Events) -> None:
 def modules_for(book: Workbook) -> str:
     """The folder from which to import the modules that a lesson brings with it. Empty if the lesson has none.
 
-    If the student's copies are unchanged, they are used, so that traces name files in the student's folder.
+    If the student's copies are unchanged, they are used, so that traces name files in the student's folder. A module
+    may open any file beside it, so the student must also have the same data, and the lesson must keep nothing back.
     """
     lesson_folder = book.lesson.folder
     student_folder = book.exercise.parent
     names = book.lesson.modules
     if not names:
         return ""
-    for name in names:
+    if book.lesson.contents.left_out:
+        return str(lesson_folder)
+    for name in (*names, *book.lesson.contents.used_by(["exercise.py", LESSON_TESTS])):
         copy = student_folder / name
         if not copy.is_file() or copy.read_bytes() != (lesson_folder / name).read_bytes():
             return str(lesson_folder)

@@ -12,12 +12,10 @@ A project is a lesson whose exercises are stages, which are read from its tests:
 from __future__ import annotations
 
 import ast
-import glob
 import importlib.util
 import inspect
 import os
 import re
-import tomllib
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import cached_property, lru_cache
@@ -26,7 +24,11 @@ from types import ModuleType
 from typing import NamedTuple
 
 import consensus_lab
-from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, imported_names, parse, solution_in
+from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
+from consensus_lab.grading.lesson_files import FILES as FILES
+from consensus_lab.grading.lesson_files import STEPS as STEPS
+from consensus_lab.grading.lesson_files import LessonFiles
+from consensus_lab.grading.lesson_files import is_secret as is_secret
 from consensus_lab.grading.originals import has_other_exercises, is_only_reworded, is_taken_as_shipped, original_file
 from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
@@ -42,12 +44,8 @@ from consensus_lab.scenarios.usual_names import protocol_called
 PACKAGE = Path(consensus_lab.__file__).parent
 HOMES = (PACKAGE / "_lessons", PACKAGE.parent / "lessons")
 """The folder of the lessons in a wheel, and in a checkout."""
-FILES = ("README.md", "exercise.py", "test_exercise.py", "hints.md", "conftest.py")
-"""The files that are copied for a student, besides the lesson's own modules."""
 CHINESE = ("README.zh.md", "hints.zh.md")
 """The handouts in Chinese. A lesson may have them, and then a student gets them, too."""
-STEPS = "steps.toml"
-"""The lesson's steps, if it has any. The package `steps` reads this file."""
 PATH = "path.toml"
 """The file beside the built-in lessons that states the path through them. `steps.path` reads it."""
 UNITS = "units"
@@ -57,22 +55,14 @@ UNITS = "units"
 SOLUTIONS = "solution.py"
 WRONG = "wrong_answers.py"  # answers that the tests must refute
 EQUIVALENT = "equivalent.md"  # changes to the solution that are still right, so that no test can refute them
-SECRET = re.compile(r"(solution|wrong_answers)(_\w+)?\.|equivalent\.")
-"""Matches the names of those files, and variants such as solution_raft.py or solution.cpython-311.pyc."""
 
 STAGE = re.compile(r"^@(\w+\.)*stage\b", re.MULTILINE)  # the decorator of a project's stage
 NAMED = re.compile(r"\bLesson (\d\d_\w+)")  # the line that names a file's lesson, as in "Lesson 03_paxos"
 DEFINED = re.compile(r"^(?:class|def) (\w+)", re.MULTILINE)  # the name of a top-level class or function
-NAMED_MODULE = re.compile(r"\b\w+\.py(?=:\w|[\"'])")  # a file that is used by its name, as in "pair.py:cast"
 IMPORTED = re.compile(r"^(?:from|import) consensus_lab\.(\w+(?:\.| import )\w+)", re.MULTILINE)
 """Matches the first two parts of an import from this package, such as "protocols.paxos" or "protocols import paxos"."""
 EARLIER_TITLES = {"23_own_zookeeper": "# your own zookeeper"}
 """The titles that students' copies of a renamed handout still have, in the form that `_normalized_title` returns."""
-
-
-def is_secret(file: str) -> bool:
-    """Whether a lesson's file of this name is kept from students."""
-    return SECRET.match(file) is not None
 
 
 def part_of_hint(hint: str) -> str:
@@ -132,32 +122,31 @@ class Lesson:
         return self.name[3:].replace("_", "-")
 
     @property
-    def modules(self) -> tuple[str, ...]:
-        """The names of the other Python files, such as those of a protocol that the lesson brings with it."""
-        if self.original is None:
-            return self._other_python_files
-        # A student who answers in this folder may keep modules here, too.
-        return self.modules_used_by("exercise.py", "test_exercise.py", "conftest.py")
+    def contents(self) -> LessonFiles:
+        """The files of the folder, and which of them students get."""
+        return LessonFiles(self.folder, lambda: self.template)
 
     @property
-    def _other_python_files(self) -> tuple[str, ...]:
-        names = (path.name for path in sorted(self.folder.glob("*.py")))
-        return tuple(name for name in names if name not in FILES and not is_secret(name))
+    def files(self) -> tuple[str, ...]:
+        """All files that students get, in whatever form the lesson is handed out. Some may be in subfolders."""
+        return self.contents.handed_out
 
-    def modules_used_by(self, *files: str) -> tuple[str, ...]:
-        """The other Python files that these files or the steps use, directly or through each other."""
-        candidates = self._other_python_files
-        if not candidates:
-            return ()
-        used: set[str] = set()
-        waiting = [name for name in (*files, *self.step_files) if (self.folder / name).is_file()]
-        while waiting:
-            text = self.read(waiting.pop())
-            named = {f"{module}.py" for module in imported_names(text)} | set(NAMED_MODULE.findall(text))
-            newly_used = named.intersection(candidates) - used
-            used |= newly_used
-            waiting += newly_used
-        return tuple(sorted(used))
+    @property
+    def modules(self) -> tuple[str, ...]:
+        """The other Python files that the grader can import. Students get only those that are among the `files`."""
+        names = (path.name for path in sorted(self.folder.glob("*.py")))
+        candidates = tuple(name for name in names if name not in FILES and not is_secret(name))
+        is_in_wheel = self.folder.parent == PACKAGE / "_lessons"
+        if not candidates or is_in_wheel or self.original is None:
+            return candidates
+        # A student who answers in this folder may keep modules here, too.
+        handed_out = self.files
+        return tuple(name for name in candidates if name in handed_out)
+
+    @property
+    def files_for_tests(self) -> tuple[str, ...]:
+        """The modules and data that the tests and the steps use."""
+        return self.contents.used_by(["test_exercise.py", "conftest.py", *self.contents.steps])
 
     @property
     def secrets(self) -> tuple[Path, ...]:
@@ -166,11 +155,11 @@ class Lesson:
 
     @property
     def guides(self) -> tuple[str, ...]:
-        """The names of a project's Markdown files other than its README and its hints. Empty for an ordinary lesson."""
-        names = [path.name for path in sorted(self.folder.glob("*.md"))]
-        if not names or not self.is_project:
+        """The further Markdown files beside a project's README that students get. Empty for an ordinary lesson."""
+        if not self.is_project:
             return ()
-        return tuple(name for name in names if name not in (*FILES, *CHINESE) and not is_secret(name))
+        names = [name for name in self.files if name.endswith(".md") and "/" not in name]
+        return tuple(name for name in names if not name.startswith(("README.", "hints.")))
 
     @cached_property
     def _project_tests(self) -> ast.Module:
@@ -217,29 +206,6 @@ class Lesson:
     def required(self) -> tuple[Exercise, ...]:
         """The exercises that a student must do: all but the extra ones."""
         return tuple(exercise for exercise in self.exercises if not exercise.extra)
-
-    @property
-    def files(self) -> tuple[str, ...]:
-        """All files that are copied for a student."""
-        chinese = [name for name in CHINESE if (self.folder / name).is_file()]
-        return (*FILES, *chinese, *self.guides, *self.modules, *self.step_files)
-
-    @property
-    def step_files(self) -> tuple[str, ...]:
-        """The names of steps.toml and of the stories, turns and stored runs that it needs from the lesson's folder.
-
-        The classes that these files name are among the `modules`. A file with a mistake is listed all the same.
-        """
-        if not (self.folder / STEPS).is_file():
-            return ()
-        names = [STEPS]
-        for name in _files_named_in(self.folder / STEPS):
-            names.append(name)
-            if name.lower().endswith(".toml"):  # a turn, which has a story, and a run TURN.MOVE.txt for each move
-                turn = self.folder / name
-                names += _files_named_in(turn)
-                names += sorted(run.name for run in self.folder.glob(f"{glob.escape(turn.stem)}.*.txt"))
-        return tuple(name for name in dict.fromkeys(names) if not is_secret(name))
 
     def in_my_language(self, file: str) -> str:
         """The name of a file's translation, such as README.zh.md, or `file` if there is none for the reader."""
@@ -456,22 +422,6 @@ def _exercises_in_tests(tests: str, name: str, exercises: tuple[Exercise, ...]) 
         return ()  # Whoever runs the tests reports their mistake.
     attributes = {node.attr for node in ast.walk(its_tests) if isinstance(node, ast.Attribute)}
     return tuple(other.name for other in exercises if other.name in attributes and other.name != name)
-
-
-def _files_named_in(file: Path) -> list[str]:
-    """The stories and turns that steps.toml or a turn names, as far as they are files in the same folder."""
-    try:
-        table = tomllib.loads(read_text(file))
-    except (BadInput, ValueError, RecursionError):
-        return []  # Whoever reads the file in earnest reports its mistake.
-    steps = table.get("step")
-    tables = steps if isinstance(steps, list) else [table]
-    names = []
-    for keys in tables:
-        if isinstance(keys, dict):
-            names += [Path(str(keys[key])) for key in ("story", "replay", "turn") if key in keys]
-    files = [name for name in names if name.suffix.lower() in (".txt", ".toml")]
-    return [name.name for name in files if name.parent == Path() and os.path.isfile(file.parent / name)]
 
 
 def _methods_of(node: ast.ClassDef) -> list[Function]:

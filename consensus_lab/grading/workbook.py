@@ -506,8 +506,9 @@ class Workbook:
         folder = self.traces / folder_name
         with writing(folder):
             neighbors = {handed_in_as(name): file for name, file in used_files(self.lesson, self.exercise).items()}
+            handed_out = self.lesson.files
             for file in self.exercise.parent.iterdir():
-                is_needed = file.suffix == ".py" or file.name in self.lesson.files
+                is_needed = file.suffix == ".py" or file.name in handed_out
                 if is_needed and file.is_file() and not is_secret(file.name) and file.resolve() not in secrets:
                     neighbors[file.name] = file
             folder.mkdir(parents=True, exist_ok=True)
@@ -567,8 +568,7 @@ class Workbook:
             for path in (*_changed_files(self.lesson, folder, handouts), self.exercise):
                 self.back_up(path)
             write_whole(self.exercise, self._with_shipped(added))
-            for name in handouts:
-                write_whole(folder / name, _for_students(self.lesson, name))
+            _hand_out(self.lesson, handouts, folder)
         return added
 
     def _with_shipped(self, exercises: Iterable[Exercise]) -> bytes:
@@ -709,13 +709,18 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
         folder.mkdir(parents=True, exist_ok=True)
         for path in changed:
             book.back_up(path)
-        for name in lesson.files:
-            write_whole(folder / name, _for_students(lesson, name))
+        _hand_out(lesson, lesson.files, folder)
         if lesson.own:
             book.private.mkdir(exist_ok=True)
             write_whole(book.private / ORIGINAL, lesson.read("exercise.py"))
     book.remember(**book.blank)  # This erases the results of an earlier start.
     return book
+
+
+def _hand_out(lesson: Lesson, names: Iterable[str], folder: Path) -> None:
+    for name in names:
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        write_whole(folder / name, _for_students(lesson, name))
 
 
 def _for_students(lesson: Lesson, name: str) -> bytes:
@@ -733,8 +738,12 @@ def _for_students(lesson: Lesson, name: str) -> bytes:
 
 def _changed_files(lesson: Lesson, folder: Path, names: Iterable[str]) -> list[Path]:
     """The paths of the named files that exist in the folder but differ from what a student gets."""
-    existing = [folder / name for name in names if (folder / name).exists()]
-    return [path for path in existing if not path.is_file() or path.read_bytes() != _for_students(lesson, path.name)]
+    changed = []
+    for name in names:
+        path = folder / name
+        if path.exists() and (not path.is_file() or path.read_bytes() != _for_students(lesson, name)):
+            changed.append(path)
+    return changed
 
 
 @contextmanager

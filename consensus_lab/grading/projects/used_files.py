@@ -103,8 +103,8 @@ def own_modules(project: Lesson, exercise: Path) -> list[Path]:
 
 def _files_of_the_course(lesson: Lesson) -> tuple[str, ...]:
     if lesson.lacks_original:  # A module that only its template imports may be a student's.
-        return (*FILES, *lesson.modules_used_by("test_exercise.py", "conftest.py"))
-    return lesson.files
+        return (*FILES, *lesson.files_for_tests)
+    return (*lesson.files, *lesson.modules)  # A folder that was started with an earlier release has all the modules.
 
 
 def companions(project: Lesson, exercise: Path) -> dict[str, Path]:

@@ -132,6 +132,7 @@ class ChildProcesses:
         folder = log.parent
         tests_file = folder / self.name
         pytest_arguments = prepare_tests(tests_file, self.text)
+        self._copy_data_into(folder)
         hidden_files = list(self.orders.hidden)
         if self.orders.is_additional:  # These tests are not the lesson's, so the submission must not read them.
             hidden_files.append(str(tests_file))
@@ -147,6 +148,24 @@ class ChildProcesses:
         command += [f"--lab-exercise={self.book.exercise}", f"--lab-traces={self.book.traces}"]
         command += [f"--lab-orders={orders_file}", f"--lab-log={log}"]
         return command + pytest_arguments
+
+    def _copy_data_into(self, folder: Path) -> None:
+        """Put the lesson's data beside the tests, where they look for it. Modules are imported from their own place."""
+        lesson = self.book.lesson
+        names = set(lesson.files_for_tests)
+        if self.orders.is_additional:
+            names.update(lesson.contents.used_by_code(self.text))
+        for name in names:
+            copy = folder / name
+            is_module = name.endswith(".py") and "/" not in name
+            if is_module or copy.exists():  # The grader's own files stay.
+                continue
+            copy.parent.mkdir(parents=True, exist_ok=True)
+            copy.write_bytes(lesson.shipped_bytes(name))
+            # The tests may run as another user.
+            copy.chmod(0o644)
+            for subfolder in Path(name).parents[:-1]:
+                (folder / subfolder).chmod(0o755)
 
     def _wait_for(self, process: Running, log: Path, key: str) -> bool:
         """Wait until a process exits. Returns False if its log is silent for SILENCE seconds, or at the deadline."""

@@ -37,7 +37,7 @@ def get_ready(tests: Path, folder: Path) -> None:
     Only the course's lessons are prepared. The tests of another lesson may import files that their author is editing.
     """
     lesson = Lesson(tests.parent)
-    if lesson.folder.parent not in HOMES or lesson.modules:
+    if lesson.folder.parent not in HOMES or lesson.modules or lesson.files_for_tests:
         return
     session = ReadySession(folder / tests.name)
     try:
