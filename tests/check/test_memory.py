@@ -15,6 +15,7 @@ from click.testing import CliRunner, Result
 from consensus_lab.check import Budget, NotProved, explore
 from consensus_lab.check.engine import bounds, memory, search
 from consensus_lab.check.engine.memory import MEGABYTE
+from consensus_lab.check.engine.select_engine import available_cores
 from consensus_lab.cli import main
 from consensus_lab.cli.sweep import search_limits
 from consensus_lab.protocols import two_phase_commit
@@ -37,6 +38,15 @@ def pretend(monkeypatch: pytest.MonkeyPatch, *, machine: int | None, used: int) 
     monkeypatch.setattr("consensus_lab.check.walks.SHARE_OF_TIME", 0.0)
 
 
+def pretend_groups(monkeypatch: pytest.MonkeyPatch, folder: Path, groups: str, limits: dict[str, object]) -> None:
+    """Put this process into control groups that have these files."""
+    for name, text in {"groups": groups, **limits}.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(f"{text}\n" if text else "", encoding="utf-8")
+    monkeypatch.setattr(memory, "_OWN_CGROUPS", folder / "groups")
+    monkeypatch.setattr(memory, "_CGROUP_FOLDER", folder)
+
+
 # -- the machine's memory ----------------------------------------------------------------------------------------------
 
 
@@ -48,19 +58,36 @@ def pretend(monkeypatch: pytest.MonkeyPatch, *, machine: int | None, used: int) 
         ("0::/", {"memory.max": 64 * GIGABYTE}, 8),
         ("0::/class/ada", {"class/ada/memory.max": "max", "class/memory.max": 3 * GIGABYTE}, 3),
         ("5:cpu:/other\n4:memory:/docker/f00\n0::/", {"memory/memory.limit_in_bytes": GIGABYTE}, 1),
+        ("0::/", {"memory.max": "max", "memory.high": 2 * GIGABYTE}, 2),
     ],
-    ids=["no groups", "a container", "a generous container", "an outer group", "version 1"],
+    ids=["no groups", "a container", "a generous container", "an outer group", "version 1", "throttled"],
 )
 def test_the_lowest_limit_of_a_container_counts(
     groups: str, limits: dict[str, object], expected: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    for name, text in {"groups": groups, **limits}.items():
-        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
-        (tmp_path / name).write_text(f"{text}\n" if text else "", encoding="utf-8")
-    monkeypatch.setattr(memory, "_OWN_CGROUPS", tmp_path / "groups")
-    monkeypatch.setattr(memory, "_CGROUP_FOLDER", tmp_path)
+    pretend_groups(monkeypatch, tmp_path, groups, limits)
     monkeypatch.setattr(psutil, "virtual_memory", lambda: SimpleNamespace(total=8 * GIGABYTE))
     assert memory.machine_memory() == expected * GIGABYTE
+
+
+@pytest.mark.parametrize(
+    ("groups", "limits", "expected"),
+    [
+        ("", {}, 8),
+        ("0::/", {"cpu.max": "max 100000"}, 8),
+        ("0::/", {"cpu.max": "50000 100000"}, 1),
+        ("0::/", {"cpu.max": "6400000 100000"}, 8),
+        ("0::/class/ada", {"class/ada/cpu.max": "400000 100000", "class/cpu.max": "250000 100000"}, 3),
+        ("5:cpu,cpuacct:/docker/f00", {"cpu/cpu.cfs_quota_us": 200000, "cpu/cpu.cfs_period_us": 100000}, 2),
+        ("5:cpu,cpuacct:/", {"cpu/cpu.cfs_quota_us": -1, "cpu/cpu.cfs_period_us": 100000}, 8),
+    ],
+)
+def test_the_lowest_quota_of_a_container_limits_the_cores(
+    groups: str, limits: dict[str, object], expected: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pretend_groups(monkeypatch, tmp_path, groups, limits)
+    monkeypatch.setattr("os.sched_getaffinity", lambda _: range(8), raising=False)
+    assert available_cores() == expected
 
 
 def test_this_system_tells_its_memory_and_our_part_of_it() -> None:

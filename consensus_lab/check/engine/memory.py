@@ -1,4 +1,4 @@
-"""How much memory this process uses, and how much the machine can spare for a search."""
+"""How much memory this process uses, and how much memory and CPU time the machine can spare for a search."""
 
 from __future__ import annotations
 
@@ -36,27 +36,45 @@ def machine_memory() -> int | None:
         return None
     import psutil  # The browser lacks this package.
 
-    sizes = [psutil.virtual_memory().total, *_limits_of_cgroups()]
+    sizes = [psutil.virtual_memory().total, *_memory_limits()]
     return min((size for size in sizes if size > 0), default=None)
 
 
-def _limits_of_cgroups() -> Iterator[int]:
-    """Yield the limits on memory of this process's control group, and of all groups that contain it."""
+def _memory_limits() -> Iterator[int]:
+    """Yield the limits on memory of this process's control groups."""
+    for folder in _cgroup_folders("memory"):
+        # Above memory.high a process is not killed, but it is slowed down to a crawl. The last file is version 1's.
+        for file_name in ("memory.max", "memory.high", "memory.limit_in_bytes"):
+            limit = _text_of(folder / file_name).strip()
+            if limit.isdecimal():  # "max" stands for no limit
+                yield int(limit)
+
+
+def cpu_quotas() -> Iterator[float]:
+    """Yield the limits on CPU time of this process's control groups, each as a number of cores."""
+    for folder in _cgroup_folders("cpu"):
+        # Version 2 has the quota and its period in one file, and version 1 has a file for each.
+        texts = [_text_of(folder / name) for name in ("cpu.max", "cpu.cfs_quota_us", "cpu.cfs_period_us")]
+        match " ".join(texts).split():
+            case [quota, period] if quota.isdecimal():  # "max" and -1 stand for no limit
+                yield int(quota) / int(period)
+
+
+def _cgroup_folders(controller: str) -> Iterator[Path]:
+    """Yield the folders of this process's control group for a controller, and of all groups that contain it."""
     for line in _text_of(_OWN_CGROUPS).splitlines():
         _, _, rest = line.partition(":")
         controllers, _, group_name = rest.partition(":")
         if not controllers:  # version 2 has one tree for all controllers
-            tree, file_name = _CGROUP_FOLDER, "memory.max"
-        elif "memory" in controllers.split(","):
-            tree, file_name = _CGROUP_FOLDER / "memory", "memory.limit_in_bytes"
+            tree = _CGROUP_FOLDER
+        elif controller in controllers.split(","):
+            tree = _CGROUP_FOLDER / controller
         else:
             continue
         # A container may see its own group as the root of the tree. The longer paths then do not exist.
         group = PurePosixPath(group_name.lstrip("/"))
         for folder in (group, *group.parents):
-            limit = _text_of(tree / folder / file_name).strip()
-            if limit.isdecimal():  # "max" stands for no limit
-                yield int(limit)
+            yield tree / folder
 
 
 def _text_of(file: Path) -> str:

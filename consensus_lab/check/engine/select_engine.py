@@ -7,6 +7,7 @@ search begins in plain Python. The browser has no numpy, and stays with plain Py
 from __future__ import annotations
 
 import importlib.util
+import math
 import os
 from collections.abc import Sequence
 from dataclasses import replace
@@ -14,6 +15,7 @@ from typing import Literal, Protocol, TypeVar, get_args
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.evaluator import StateEvaluator
+from consensus_lab.check.engine.memory import cpu_quotas
 from consensus_lab.check.engine.search import (
     INTERRUPT,
     BreadthFirstSearch,
@@ -53,10 +55,10 @@ def require_engine(engine: str) -> None:
 
 
 def available_cores() -> int:
-    """Return the number of cores on which this process may run."""
-    if hasattr(os, "sched_getaffinity"):  # Linux has it
-        return len(os.sched_getaffinity(0))
-    return os.cpu_count() or 1
+    """Return the number of cores on which this process may run, or a container's quota, rounded up, if that is less."""
+    # Only Linux says which of the machine's cores a process may use.
+    cores = len(os.sched_getaffinity(0)) if hasattr(os, "sched_getaffinity") else os.cpu_count() or 1
+    return math.ceil(min([cores, *cpu_quotas()]))
 
 
 def usable_cores(wanted: int | None) -> int:
