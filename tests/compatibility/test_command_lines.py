@@ -20,6 +20,17 @@ WORDS = {
     "my folder\\": '"my folder\\\\"',
     'say "no"': '"say ""no"""',
     "": '""',
+    r"\\wsl$\Ubuntu\a.py": r'"\\wsl$\Ubuntu\a.py"',
+    "100%.py": '"100%.py"',
+    "a$(date).py": 'a$"(date).py"',
+    "$HOME&b": '$"HOME&b"',
+    "%PATH%.py": '%"PATH"%".py"',
+    r"C:\my work\$old\a.py": r'C:\my" work"\$"old\a.py"',
+    r"C:\(1)\$old": r'C:"\(1)"\$"old"',
+    "a$$b": "'a$$b'",
+    "(1) $a": "'(1) $a'",
+    "ada's`n.py": "'ada''s`n.py'",
+    "“锁”‘1’.py": "'“锁”‘‘1’’.py'",
 }
 
 
