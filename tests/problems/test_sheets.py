@@ -160,3 +160,34 @@ def test_bad_input_is_refused_and_nothing_is_written(words, said):
     before, result = files_in("."), CliRunner().invoke(main, ["problems", *words])
     assert (result.exit_code, files_in(".")) == (2, before)
     assert said in result.output
+
+
+def test_a_new_seed_brings_no_notice():
+    result = CliRunner().invoke(main, ["problems", "logical-clock", "--seed", "new"])
+    [line] = result.output.splitlines()
+    assert line.startswith("Hand out ")
+
+
+@pytest.mark.parametrize("error", [KeyboardInterrupt(), OSError(28, "No space left on device")], ids=repr)
+@pytest.mark.parametrize(("method", "name"), [("replace", "moodle.xml"), ("rename", "key"), ("rename", "sheets")])
+def test_a_run_that_stops_leaves_nothing_behind_and_can_be_repeated(method, name, error, monkeypatch):
+    Path("a").mkdir()
+    Path("a/notes.txt").write_text("hers", encoding="utf-8")
+    move = getattr(Path, method)
+
+    def fail_at_name(source, destination):
+        if destination.name == name:
+            raise error
+        return move(source, destination)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, method, fail_at_name)
+        result = CliRunner().invoke(main, ["problems", "logical-clock", "--out", "a"])
+    assert result.exit_code == (2 if isinstance(error, OSError) else 130)
+    assert os.listdir("a") == ["notes.txt"]
+
+    files = written("a", "logical-clock")
+    assert files["notes.txt"] == "hers"
+    assert {"sheets/sheet.html", "key/sheet.html"} <= set(files)
+    assert CliRunner().invoke(main, ["problems", "logical-clock", "--out", "a"]).exit_code == 2
+    assert files_in("a") == files
