@@ -20,6 +20,13 @@ PORT = 8210
 @command_with_examples("site", "site --lesson 41_my_raft --no-open")
 @click.option("--lesson", "lessons", multiple=True, metavar="FOLDER", help="Add a lesson of your own. May be repeated.")
 @click.option(
+    "--publish-solutions",
+    "solutions",
+    multiple=True,
+    metavar="LESSON",
+    help="Show your own solutions to this lesson, which are otherwise withheld. May be repeated.",
+)
+@click.option(
     "--port",
     type=click.IntRange(0, 65535),
     default=PORT,
@@ -28,7 +35,7 @@ PORT = 8210
     help="Loopback port to serve on. Your browser stores your saved work separately for each port.",
 )
 @click.option("--no-open", is_flag=True, help="Print the address without opening a browser.")
-def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
+def command(lessons: tuple[str, ...], solutions: tuple[str, ...], port: int, no_open: bool) -> None:
     """Serve the course site on this machine, and open it in a browser.
 
     Each page is made when you open it, and the other figures are made in the background and kept for next time. An open
@@ -36,19 +43,23 @@ def command(lessons: tuple[str, ...], port: int, no_open: bool) -> None:
     a network connection. Node.js is optional, and gives the editor colors and completion.
     """
     # These imports are delayed, because building the site imports all commands to list them.
-    from consensus_lab.grading.handing_out import notes_on
-    from consensus_lab.grading.lessons import lessons as built_in_lessons
-    from consensus_lab.site.build import require_tools
+    from consensus_lab.site.build import notes_on_lessons, require_tools
     from consensus_lab.site.handouts import own_lessons
     from consensus_lab.site.publishing.contents import Addresses, Contents
     from consensus_lab.site.publishing.local import Application, SiteServer
     from consensus_lab.site.publishing.preview import Preview
     from consensus_lab.site.publishing.repository import known_address
+    from consensus_lab.site.sources import SOURCES
+    from consensus_lab.site.workbench.own_solutions import lessons_to_publish
 
-    folders = tuple(lesson.folder for lesson in own_lessons(map(Path, lessons)))
-    contents = Contents(addresses=Addresses(repository=known_address()), lessons=folders)
-    require_tools(contents.sources)
-    for note in notes_on(built_in_lessons()):
+    require_tools(SOURCES)
+    own = own_lessons(map(Path, lessons))
+    contents = Contents(
+        addresses=Addresses(repository=known_address()),
+        lessons=tuple(lesson.folder for lesson in own),
+        published=lessons_to_publish(solutions, own, SOURCES),
+    )
+    for note in notes_on_lessons(contents):
         click.echo(note, err=True)
     language_path = "" if wanted() == ENGLISH else f"{wanted()}/"
 

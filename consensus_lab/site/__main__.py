@@ -8,13 +8,13 @@ from functools import partial
 from pathlib import Path
 
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.handing_out import notes_on
-from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.site.build import build
+from consensus_lab.site.build import build, notes_on_lessons, require_tools
 from consensus_lab.site.handouts import own_lessons
-from consensus_lab.site.publishing.contents import Addresses
+from consensus_lab.site.publishing.contents import Addresses, Contents
 from consensus_lab.site.publishing.repository import known_address
+from consensus_lab.site.sources import SOURCES
+from consensus_lab.site.workbench.own_solutions import OPTION, lessons_to_publish
 
 
 def main(arguments: list[str]) -> int:
@@ -25,7 +25,10 @@ def main(arguments: list[str]) -> int:
         only = (*only, "glossary", "reading")  # The book's glossary and bibliography are made from these pages.
     try:
         addresses = Addresses(parsed.url, parsed.edit, parsed.repository or known_address())
+        require_tools(SOURCES)
         teachers_lessons = own_lessons(parsed.lesson)
+        published = lessons_to_publish(parsed.publish_solutions, teachers_lessons, SOURCES)
+        notes = notes_on_lessons(Contents(lessons=tuple(parsed.lesson), published=published))
         missing_parts = build(
             Path(parsed.folder),
             addresses=addresses,
@@ -34,13 +37,18 @@ def main(arguments: list[str]) -> int:
             own=teachers_lessons,
             book=parsed.book,
             say=partial(print, flush=True),
+            published=published,
+            whole=parsed.whole,
         )
     except (BadInput, OSError) as error:
         print(f"The site was not built: {error}", file=sys.stderr)
         return ExitCode.BAD_INPUT
-    for sentence in (*missing_parts, *notes_on(lessons())):
+    except KeyboardInterrupt:
+        print("The build was interrupted.", file=sys.stderr)
+        return ExitCode.INTERRUPTED
+    for sentence in (*missing_parts, *notes):
         print(f"Note: {sentence}", file=sys.stderr)
-    return ExitCode.BAD_INPUT if missing_parts and parsed.whole else ExitCode.SUCCESS  # --whole demands every part
+    return ExitCode.SUCCESS
 
 
 def options() -> argparse.ArgumentParser:
@@ -63,20 +71,16 @@ def options() -> argparse.ArgumentParser:
         metavar="ADDRESS",
         help="address for the install commands (default: where this package came from)",
     )
-    add(
-        "--lesson",
-        action="append",
-        type=Path,
-        default=[],
-        metavar="FOLDER",
-        help="add a lesson of your own; may be repeated",
-    )
+    repeated = "may be repeated"
+    add("--lesson", action="append", type=Path, default=[], metavar="FOLDER", help=f"add your own lesson; {repeated}")
+    withheld = "publish your own solutions to this lesson, which are otherwise withheld"
+    add(OPTION, action="append", default=[], metavar="LESSON", help=f"{withheld}; {repeated}")
     add(
         "--book",
         action="store_true",
         help="also print book.pdf, with all chapters or the ones given to --only; needs Chromium",
     )
-    add("--lecture", action="append", default=[], metavar="FILE", help="add a lecture of your own; may be repeated")
+    add("--lecture", action="append", default=[], metavar="FILE", help=f"add your own lecture; {repeated}")
     add("--whole", action="store_true", help="fail if part of the site is missing, such as Python for the browser")
     add(
         "--only", nargs="+", default=(), metavar="PAGE", help="build a quick preview of only these pages, such as paxos"

@@ -14,6 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
 
+from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.installation import command_to_install, python_command
 from consensus_lab.language.catalogue import ENGLISH, speaking
@@ -30,11 +31,10 @@ from consensus_lab.site.handouts import own_lessons
 from consensus_lab.site.laboratory import add_laboratory
 from consensus_lab.site.publishing.contents import ANYWHERE, Addresses, Contents
 from consensus_lab.site.publishing.offline import list_files
+from consensus_lab.site.publishing.output_folder import refuse_unfit, replace_build
 from consensus_lab.site.sources import REPOSITORY, SOURCES, BuildFailed
 from consensus_lab.site.workbench.editor import add_editor
-
-MARK = ".consensus-lab-site"
-"""A build leaves this file in the folder that it fills. It never empties a folder that lacks the file."""
+from consensus_lab.site.workbench.own_solutions import notes_on_solutions
 
 
 @contextmanager
@@ -58,17 +58,25 @@ def build(
     book: bool = False,
     lectures: Sequence[str] = (),
     say: Callable[[str], object] = lambda sentence: None,
+    *,
+    published: Sequence[str] = (),
+    whole: bool = False,
 ) -> list[str]:
     """Build the site in `target`, which is new, empty or an older build. Return a sentence for each missing part.
 
-    `only` names the pages of a preview. `own` and `lectures` are a teacher's lessons and lectures. `say` is told how
-    far the build is. Raises BadInput, and then leaves an older build as it was.
+    `only` names the pages of a preview. `own` and `lectures` are a teacher's lessons and lectures, and `published`
+    names the lessons whose solutions she wants on the site. With `whole`, a missing part fails the build. `say` is told
+    how far the build is, and what it has kept. Raises BadInput or OSError, and then leaves an older build as it was.
     """
     target = target.expanduser().resolve()
-    refuse_unfit(target, sources)
+    folders = tuple(lesson.folder for lesson in own)
+    contents = Contents(sources, addresses, folders, tuple(lectures), tuple(only), tuple(published))
+    require_tools(sources)
+    if target.is_relative_to(REPOSITORY):
+        raise BuildFailed(f"{target} is inside the repository; name a folder outside {REPOSITORY}")
+    refuse_unfit(target, [REPOSITORY, sources, *folders, *map(Path, lectures)])
     if book:
         printer()  # Fail before the long part if nothing can print the book.
-    contents = Contents(sources, addresses, tuple(lesson.folder for lesson in own), tuple(lectures), tuple(only))
     with tempfile.TemporaryDirectory(prefix="consensus-lab-site-") as temporary:
         workspace = Path(temporary)
         configs = expand_site(contents, languages_of(sources), workspace / "site", in_tenths(say))
@@ -86,8 +94,17 @@ def build(
             shutil.move(outputs[code], built / code)
 
         missing_parts = finish(built, contents, say, book=book)
-        _replace_contents(target, built)
+        if whole and missing_parts:
+            raise BuildFailed("it would not be whole, because " + "; and ".join(missing_parts))
+        for sentence in replace_build(target, built):
+            say(sentence)
     return missing_parts
+
+
+def notes_on_lessons(contents: Contents) -> list[str]:
+    """Return the sentences that tell a teacher what the site has of her lessons, and what it leaves out."""
+    on_site = (*lessons(), *own_lessons(contents.lessons))
+    return [*notes_on(on_site), *notes_on_solutions(on_site, contents.published)]
 
 
 # -- before mkdocs -----------------------------------------------------------------------------------------------------
@@ -188,19 +205,6 @@ def unindent_menus(site: Path) -> None:
             page.write_bytes(re.sub(rb"\n\s+", b"\n", before) + article + rest)
 
 
-def _replace_contents(target: Path, built: Path) -> None:
-    """Move a new build into `target`, and delete the older one. Hidden files such as .git stay, for publishing."""
-    target.mkdir(parents=True, exist_ok=True)
-    (target / MARK).write_bytes(b"")
-    for old in target.glob("[!.]*"):
-        if old.is_dir() and not old.is_symlink():
-            shutil.rmtree(old)
-        else:
-            old.unlink()
-    for new in built.iterdir():
-        shutil.move(new, target / new.name)
-
-
 def require_tools(sources: Path) -> None:
     """Raise BuildFailed if the sources of the site are missing, or the libraries that build it."""
     if not (sources / "mkdocs.yml").is_file():
@@ -210,15 +214,3 @@ def require_tools(sources: Path) -> None:
         )
     if not all(map(importlib.util.find_spec, ("material", "mkdocs"))):
         raise BuildFailed(f"building the site needs mkdocs-material: {command_to_install('mkdocs-material>=9.7.7')}")
-
-
-def refuse_unfit(target: Path, sources: Path) -> None:
-    """Raise BuildFailed if the sources or tools are missing, or if it is not safe to write into `target`."""
-    require_tools(sources)
-    if target.is_relative_to(REPOSITORY):
-        raise BuildFailed(f"{target} is inside the repository; name a folder outside {REPOSITORY}")
-    if target.is_file():
-        raise BuildFailed(f"{target} is a file; name a folder")
-    # Every build leaves the file MARK in its folder. Without it, the contents are the user's, and must not be deleted.
-    if target.is_dir() and any(target.iterdir()) and not (target / MARK).exists():
-        raise BuildFailed(f"{target} contains files that are not from a build; name a new or an empty folder")

@@ -34,7 +34,7 @@ from consensus_lab.site.lectures import (
 )
 from consensus_lab.site.menu import with_menu
 from consensus_lab.site.page_frame import forwarding_links, framed
-from consensus_lab.site.pages import expand, lesson_data, may_have_file, parts_of, story_files, title_of
+from consensus_lab.site.pages import expand, lesson_data, may_have_file, parts_of, story_files, title_of, with_published
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.repository import with_address
 from consensus_lab.site.search import search_settings, with_search_terms
@@ -129,7 +129,8 @@ class Edition:
         # Add a description and the path of the source to the front matter. `framed` then adds the box of goals at the
         # top, and the summary and the exercises at the end.
         with_front_matter = with_entry(with_layout(described(source)), "source", f"site/{path}")
-        text = expand(framed(with_front_matter, path, self._titles), path, get, source)
+        with_frame = framed(with_front_matter, path, self._titles)
+        text = expand(with_frame, path, lambda part: get(self._with_published(part)), source)
         text += path_neighbors(self._source("index"), page, self._titles, self._skipped_by_paths)
         text += self._moved_sections(page) + self._outline
         if page != "glossary":
@@ -142,7 +143,11 @@ class Edition:
             return []
         if page in self._lectures:
             return [*map(story_files, stories_of_lecture(self._lectures[page])), self._lecture_part(page)]
-        return list(dict.fromkeys([*parts_of(self._source(page)), *self._lesson_parts(page)]))
+        parts_of_markers = map(self._with_published, parts_of(self._source(page)))
+        return list(dict.fromkeys([*parts_of_markers, *self._lesson_parts(page)]))
+
+    def _with_published(self, part: Part) -> Part:
+        return with_published(part, self.contents.published)
 
     def _moved_sections(self, page: str) -> str:
         """Return the links for a page's old anchors. The English page lists them for all languages."""
@@ -164,7 +169,7 @@ class Edition:
         lesson = self._lessons.get(page)
         if lesson is None or handouts.needs_servers(lesson):
             return []
-        return [lesson_data(lesson)]
+        return [self._with_published(lesson_data(lesson))]
 
     def _source(self, page: str) -> str:
         """Return a page that still has its markers."""

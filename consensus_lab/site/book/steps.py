@@ -40,9 +40,9 @@ def unfold_steps(text: Tag) -> None:
 
 
 def _listing_of(step: Tag) -> str:
-    """Return the HTML of the method that a step asks for, or "" if it asks for none."""
+    """Return the HTML of the method that a step asks for, or "" if it asks for none or its solution is withheld."""
     facts = json.loads(str(step["data-facts"]))
-    if "exercise" not in facts or not facts["exercise"]["isRule"]:
+    if "exercise" not in facts or not (facts["exercise"]["isRule"] and facts["exercise"]["hasSolution"]):
         return ""
     lesson = find_lesson(facts["lesson"])
     exercise = lesson.exercise_named(facts["exercise"]["name"])

@@ -31,7 +31,7 @@ def make(part: Part) -> Made:
     if part.product is Product.LECTURE:
         return lecture_page(name)
     lesson = _built_in_lesson(name) or Lesson(Path(name), own=True)
-    return Made(files=lesson_files(lesson))
+    return Made(files=lesson_files(lesson, is_published=part.is_published))
 
 
 def _built_in_lesson(name: str) -> Lesson | None:

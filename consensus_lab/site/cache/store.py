@@ -36,6 +36,7 @@ class Part(NamedTuple):
     arguments: tuple[str, ...] = ()  # those of a marker, or the name of a lecture or a lesson
     kind: str = ""  # the kind of a marker, such as "trace"
     on_page: tuple[str, ...] = ()  # the page's other stories, as far as the ids in the marker's text depend on them
+    is_published: bool = False  # for a lesson or a step, whether the teacher has asked to publish her solutions to it
 
     @property
     def topic(self) -> tuple[str, ...]:

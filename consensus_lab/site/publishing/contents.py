@@ -81,3 +81,4 @@ class Contents:
     lessons: tuple[Path, ...] = ()  # the folders of a teacher's lessons
     lectures: tuple[str, ...] = ()  # the files of a teacher's lectures
     only: tuple[str, ...] = ()  # If this names any pages, all others are reduced to a title.
+    published: tuple[str, ...] = ()  # the names of the lessons whose solutions the teacher has asked to publish

@@ -15,17 +15,16 @@ from mkdocs.exceptions import PluginError
 from mkdocs.livereload import LiveReloadServer
 from mkdocs.plugins import event_priority
 
-from consensus_lab.grading.handing_out import notes_on
-from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
-from consensus_lab.site.build import expand_site, finish, in_tenths, mkdocs, require_tools
+from consensus_lab.site.build import expand_site, finish, in_tenths, mkdocs, notes_on_lessons, require_tools
 from consensus_lab.site.edition import TERMS, languages_of
 from consensus_lab.site.publishing.contents import Addresses, Contents
 from consensus_lab.site.publishing.local import Application
 from consensus_lab.site.publishing.preview import Preview
 from consensus_lab.site.publishing.repository import known_address
 from consensus_lab.site.sources import read_yaml
+from consensus_lab.site.workbench.own_solutions import lessons_to_publish
 
 log = logging.getLogger("mkdocs.plugins.consensus_lab")
 
@@ -41,12 +40,13 @@ class Course:
 
     def on_config(self, config: MkDocsConfig) -> None:
         sources = Path(config.config_file_path).resolve().parent
-        self._contents = Contents(sources, Addresses(repository=known_address()))
         self._docs_dir = config.docs_dir
         folder = Path(self._cleanup.enter_context(tempfile.TemporaryDirectory(prefix="consensus-lab-site-")))
         with _as_plugin_error():
             require_tools(sources)
-            for sentence in notes_on(lessons()):
+            published = lessons_to_publish(names=(), own=(), sources=sources)
+            self._contents = Contents(sources, Addresses(repository=known_address()), published=published)
+            for sentence in notes_on_lessons(self._contents):
                 log.info(f"Note: {sentence}")
             if _will_follow_edits():
                 # mkdocs insists on a build before it serves, but nobody will see that one. So it gets no pages.

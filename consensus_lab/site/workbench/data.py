@@ -13,8 +13,7 @@ from functools import cache, lru_cache
 from html import escape
 from typing import Any
 
-from consensus_lab.grading.exercise_text import class_block
-from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson, part_of_hint
+from consensus_lab.grading.lessons import Exercise, Lesson, part_of_hint
 from consensus_lab.grading.tasks import available_calls, experiment_after, parts_of, task_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -24,6 +23,7 @@ from consensus_lab.migrations.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
+from consensus_lab.site.workbench.own_solutions import solved_exercises, withholds_solution
 from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.first_stages import opens_with_first_stage
@@ -38,12 +38,14 @@ CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
 """The kinds of exercises that can be answered by clicks, by the name of their base class."""
 
 
-def lesson_files(lesson: Lesson) -> dict[str, str]:
+def lesson_files(lesson: Lesson, *, is_published: bool = False) -> dict[str, str]:
     """Return two scripts for a lesson, in the current language: one with its texts, and one with its solutions.
 
-    The page loads the solutions only on demand. Raises BadInput.
+    The page loads the solutions only on demand. A teacher's own are among them if `is_published`. Raises BadInput.
     """
-    data_by_name = {lesson.name: described(lesson), f"{lesson.name}.solutions": solutions(lesson)}
+    html_of_solutions = solutions(lesson, is_published=is_published)
+    texts = described(lesson) | {"solutions": list(html_of_solutions)}
+    data_by_name = {lesson.name: texts, f"{lesson.name}.solutions": html_of_solutions}
     files = {}
     for name, data in data_by_name.items():
         script = f"ConsensusLab.receive({json.dumps(name)},{json.dumps(data, ensure_ascii=False)});\n"
@@ -184,27 +186,14 @@ def asks_for_a_rule(lesson: Lesson, step: Step) -> bool:
     return exercise is not None and exercise.base not in CLICKABLE_KINDS
 
 
-def has_written_solution(lesson: Lesson, exercise: Exercise) -> bool:
-    """Return whether the lesson's folder has a solution.py that answers this exercise."""
-    if not (lesson.folder / SOLUTIONS).is_file():
-        return False
-    return lesson.is_project or class_block(lesson.read(SOLUTIONS), exercise.name) is not None
-
-
-def withholds_solution(lesson: Lesson, exercise: Exercise) -> bool:
-    """Return whether a teacher has left out this solution. The library's method must not stand in for it then."""
-    return lesson.own and not has_written_solution(lesson, exercise)
-
-
-def solutions(lesson: Lesson) -> dict[str, str]:
+def solutions(lesson: Lesson, *, is_published: bool = False) -> dict[str, str]:
     """Return the HTML of each exercise's solution, by the exercise's name.
 
     A project has a single solution for all its stages, which is stored under the name of the first stage.
     """
-    exercises = lesson.exercises[:1] if lesson.is_project else lesson.exercises
     html_by_name = {}
-    for exercise in exercises:
-        if withholds_solution(lesson, exercise):
+    for exercise in solved_exercises(lesson):
+        if withholds_solution(lesson, exercise, is_published=is_published):
             continue
         with suppress(BadInput):  # A project has no solution in an installation for students.
             solution = lesson.solution(exercise)

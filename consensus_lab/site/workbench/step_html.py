@@ -20,9 +20,10 @@ from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
-from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule, withholds_solution
+from consensus_lab.site.workbench.data import addresses_of_steps, as_html, asks_for_a_rule
 from consensus_lab.site.workbench.diagram_html import diagram_html, lessons_in
 from consensus_lab.site.workbench.escaping import json_attribute, without_html
+from consensus_lab.site.workbench.own_solutions import withholds_solution
 from consensus_lab.site.workbench.step_markers import (
     counted_steps,
     has_figure,
@@ -44,7 +45,7 @@ from consensus_lab.turns.outcomes import outcome_of
 Json = dict[str, Any]
 
 
-def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -> str:
+def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = (), is_published: bool = False) -> str:
     """Return the card of a step. `on_page` lists stories of the page, as for a figure. Raises BadInput."""
     lesson, step = step_in_marker(lesson_argument, name)
     if not (step.shell or step.story or step.turn) and _needs_real_servers(lesson, step):
@@ -62,7 +63,7 @@ def step_html(lesson_argument: str, name: str, *, on_page: Sequence[str] = ()) -
         html, facts["turn"] = _turn(step)
         parts.append(f'<div class="step-turn">{html}</div>')
     if exercise := step.exercise_in(lesson):
-        html, facts["exercise"] = _exercise(lesson, step, exercise)
+        html, facts["exercise"] = _exercise(lesson, step, exercise, is_published=is_published)
         parts.append(f'<div class="step-exercise" data-search-exclude>{html}</div>')
     return _element("lesson-step", f"step-{step.name}", facts, "\n".join(parts))
 
@@ -205,7 +206,7 @@ def _inline(markdown: str) -> str:
     return paragraphs.replace("</p>\n<p>", "<br>")
 
 
-def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json]:
+def _exercise(lesson: Lesson, step: Step, exercise: Exercise, *, is_published: bool) -> tuple[str, Json]:
     """Return the sentence that stands in for the editor, and what the scripts need to open that."""
     link = f'<a href="lesson-{lesson.short}.html">{escape(lesson.title)}</a>'
     sentence = tr(
@@ -219,8 +220,8 @@ def _exercise(lesson: Lesson, step: Step, exercise: Exercise) -> tuple[str, Json
         "start": step.start,
         "replays": bool(step.replayed_story),
         "isSameRun": not step.replay,
-        "hasSolution": not withholds_solution(lesson, exercise),
-        "hasRunOfSolution": has_run_of_solution(lesson, step),
+        "hasSolution": not withholds_solution(lesson, exercise, is_published=is_published),
+        "hasRunOfSolution": has_run_of_solution(lesson, step, is_published=is_published),
     }
     return f"<p>{sentence}</p>", facts
 

@@ -9,7 +9,7 @@ from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.browser.lesson_boards import exported_run
 from consensus_lab.site.figures import FOLDER, rounds_script
-from consensus_lab.site.workbench.data import has_written_solution
+from consensus_lab.site.workbench.own_solutions import has_written_solution, withholds_solution
 from consensus_lab.site.workbench.step_markers import has_figure, step_in_marker
 from consensus_lab.steps.files import Step
 from consensus_lab.steps.replay import replay, story_of
@@ -31,13 +31,15 @@ def round_of_harm(deck: Deck) -> int:
     return next((at for at in range(deck.last + 1) if deck.scene(at).alarm), deck.last)
 
 
-def has_run_of_solution(lesson: Lesson, step: Step) -> bool:
+def has_run_of_solution(lesson: Lesson, step: Step, *, is_published: bool) -> bool:
     """Return whether "Show the solution" has a run to play."""
     exercise = step.exercise_in(lesson)
-    return exercise is not None and bool(step.replayed_story) and has_written_solution(lesson, exercise)
+    if exercise is None or withholds_solution(lesson, exercise, is_published=is_published):
+        return False
+    return bool(step.replayed_story) and has_written_solution(lesson, exercise)
 
 
-def step_files(lesson_argument: str, name: str) -> dict[str, str]:
+def step_files(lesson_argument: str, name: str, *, is_published: bool = False) -> dict[str, str]:
     """Return the contents of a step's files, by their paths relative to the page. Raises BadInput."""
     lesson, step = step_in_marker(lesson_argument, name)
     stem = stem_of(lesson, step)
@@ -56,7 +58,7 @@ def step_files(lesson_argument: str, name: str) -> dict[str, str]:
         for move in turn.moves:
             outcome = outcome_of(moment, move)
             files |= _run_file(f"{stem}.move.{move.name}.js", outcome.deck, outcome.first)
-    if has_run_of_solution(lesson, step):
+    if has_run_of_solution(lesson, step, is_published=is_published):
         solved = replay(lesson, step, lesson.folder / SOLUTIONS)
         assert solved is not None
         if solved.error or solved.harm:

@@ -28,9 +28,9 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path / "01_ballots"
 
 
-def files_of(folder: Path) -> dict[str, str]:
+def files_of(folder: Path, published: tuple[str, ...] = ()) -> dict[str, str]:
     """The lesson's page, and all the files that are made for it."""
-    contents = Contents(lessons=(folder,))
+    contents = Contents(lessons=(folder,), published=published)
     edition = Edition(contents)
     files = {f"{PAGE}.html": renderer_for(contents, "en").html_of(PAGE, edition.markdown(PAGE, make))}
     for part in edition.parts_of(PAGE):
@@ -41,13 +41,14 @@ def files_of(folder: Path) -> dict[str, str]:
 
 
 def test_a_withheld_solution_is_neither_shown_nor_shipped(folder, tmp_path, site, browser):
-    published = files_of(folder)
+    published = files_of(folder, published=(folder.name,))
     assert "figures/step.01_ballots.one-vote.rule.js" in published
     assert "vote_for" in published["work/01_ballots.solutions.js"]
     assert not [path for path, text in published.items() if str(tmp_path) in text]
 
-    (folder / "solution.py").unlink()
     files = files_of(folder)
+    (folder / "solution.py").unlink()
+    assert files_of(folder, published=(folder.name,)) == files  # The protocol's method does not stand in for it.
     assert set(published) - set(files) == {"figures/step.01_ballots.one-vote.rule.js"}
     assert files["work/01_ballots.solutions.js"].endswith(",{});\n")
 

@@ -68,7 +68,7 @@ def test_a_teachers_lesson_gets_the_same_page(tmp_path):
     assert 'data-lesson="01_ballots"' in page(lessons_by_page(own)["lesson-ballots"])
     assert "learn start" not in page(own[0]).partition("{#how-to-begin}")[2]  # Its students could not run that.
     assert "lesson-ballots.md" in with_menu("  - LESSONS\n", own)
-    assert "vote_for" in lesson_files(own[0])["work/01_ballots.solutions.js"]
+    assert "vote_for" in lesson_files(own[0], is_published=True)["work/01_ballots.solutions.js"]
     assert "<strong>Requirement.</strong> The first server" in described(own[0])["exercises"][0]["task"]
     assert len(play(start(own[0], tmp_path / "student"), "ballots.py")["deck"]["rounds"]) > 1
     for name, complaint in (("30_paxos", "already"), ("my lesson", "needs a name")):

@@ -132,12 +132,21 @@
       fill(this.offers, count < hints.length && button("work-more.work-plain", label, reveal), this.isSolved && this.solutionButton());
     }
 
-    solutionButton() { return button("work-solve.work-plain", lab.tr("Show the solution"), () => this.bench.trying(() => this.solve())); }
+    /** The name under which the site has this exercise's solution, unless the teacher withholds it. */
+    get #nameOfSolution() {
+      const { project, exercises } = this.bench.lesson;
+      return (project ? exercises[0] : this.exercise).name;
+    }
+
+    solutionButton() {
+      const isOnSite = this.bench.lesson.solutions.includes(this.#nameOfSolution);
+      return isOnSite && button("work-solve.work-plain", lab.tr("Show the solution"), () => this.bench.trying(() => this.solve()));
+    }
 
     async solve() {
-      const { name, project, exercises } = this.bench.lesson;
+      const { name } = this.bench.lesson;
       const solutions = await lab.fetchStory(`${name}.solutions`, `work/${name}.solutions.js`);
-      const html = solutions[(project ? exercises[0] : this.exercise).name];
+      const html = solutions[this.#nameOfSolution];
       fill(this.solution, make("h3", lab.tr("One solution")), html ? built(html) : make("p", lab.tr("This site does not include the solution. Ask your teacher.")));
       this.bench.showTab("task");
       this.solution.focus();
