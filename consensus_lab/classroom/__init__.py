@@ -4,7 +4,7 @@
 - `list_file` turns a class list into a table, with the help of `cells` and `headings`.
 - `worksheet` recognizes Moodle's grading worksheet in any language.
 - `class_list` reads the students in the table, without the `summary_rows`, and matches submissions to them.
-- `gradebook` writes the marks for the upload.
+- `gradebook` writes the marks for the upload, and `feedback_archive` packs the students' reports for it.
 - `autograder` grades one submission on Gradescope.
 
 The package `sweep` grades the submissions in parallel.

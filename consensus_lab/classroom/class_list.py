@@ -76,6 +76,7 @@ class Student:
     # without that guess, from the original headings alone. It is None if those headings give no name.
     by_headings: Student | None = field(default=None, compare=False)
     login: str = field(default="", compare=False)  # the student's user name in Canvas or Moodle
+    is_late: bool = field(default=False, compare=False)  # whether Moodle's worksheet says so of the student's work
 
     @cached_property
     def names(self) -> set[str]:
@@ -311,6 +312,7 @@ def participant_of(worksheet: Worksheet, row: list[str]) -> Student:
         account=identifier.number,
         alias=identifier.alias,
         by_headings=by_headings if by_headings.name else None,
+        is_late=worksheet.is_late(row),
     )
 
 

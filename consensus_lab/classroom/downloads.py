@@ -40,15 +40,15 @@ and the default group has no number. The group "end" is always empty, and exists
 CANVAS_ENDING = r"(?:\d{3,}_|(?=(?:text|link)\.html))(?P<file>.+?)(?:-\d+)?(?P<end>\.\w+)"
 """Matches ``9001_exercise-1.py``, which is the number of an upload and its name. Canvas adds the -1 if a file is handed
 in again. A text or a link that was entered online has no number."""
-CANVAS_NAMES = (
-    # Anonymous grading, as in anon_Xy3ab_9001_exercise.py:
-    rf"(?P<late>LATE_)?(?P<name>anon)_(?P<number>[A-Za-z\d]{{5}})_{CANVAS_ENDING}",
-    # A quiz, as in lovelaceada17_question_5_9001_exercise.py:
-    rf"(?P<name>.*?)(?P<number>\d+)_question_\d+_{CANVAS_ENDING}",
-    # An assignment, as in lovelaceada_LATE_17_9001_exercise.py:
-    rf"(?P<name>.*?)_(?P<late>(?i:late_))?(?P<number>\d+)_{CANVAS_ENDING}",
-)
-DOWNLOAD_NAMES = [re.compile(pattern) for pattern in (MOODLE_NAME, *CANVAS_NAMES)]
+ANONYMOUS_CANVAS_NAME = rf"(?P<late>LATE_)?(?P<name>anon)_(?P<number>[A-Za-z\d]{{5}})_{CANVAS_ENDING}"
+"""Matches ``anon_Xy3ab_9001_exercise.py``."""
+CANVAS_QUIZ_NAME = rf"(?P<name>.*?)(?P<number>\d+)_question_\d+_{CANVAS_ENDING}"
+"""Matches ``lovelaceada17_question_5_9001_exercise.py``."""
+CANVAS_NAME = rf"(?P<name>.*?)_(?P<late>(?i:late_))?(?P<number>\d+)_{CANVAS_ENDING}"
+"""Matches ``lovelaceada_LATE_17_9001_exercise.py``, which is an upload for an ordinary assignment."""
+DOWNLOAD_NAMES = [
+    re.compile(pattern) for pattern in (MOODLE_NAME, ANONYMOUS_CANVAS_NAME, CANVAS_QUIZ_NAME, CANVAS_NAME)
+]
 PLAIN_CANVAS_NAME = DOWNLOAD_NAMES[-1]
 MAX_NAME_LENGTH = 500
 """A longer name is not matched against these patterns, which could take very long on it."""
@@ -75,6 +75,7 @@ class Downloads:
 
     students: Sequence[Student] = ()
     uploaders: dict[Path, Uploader] = field(default_factory=dict)  # by their folders
+    uploads: dict[str, list[str]] = field(default_factory=dict)  # the names in the download, by the uploader's name
     late: set[Path] = field(default_factory=set)  # the folders of those whom Canvas marks as late
     damaged: list[Path] = field(default_factory=list)  # the files that could not be extracted
     origins: dict[Path, Path] = field(default_factory=dict)  # for each sorted file and folder, the teacher's path
@@ -135,7 +136,11 @@ class Downloads:
         depth = parts.index(match.string) + 1
         if any(name.startswith(".") for name in parts[1 : depth - 1]):
             return parts  # It is in a student's .git or .venv, and fits the pattern by chance.
-        folder = self._folder_of(_uploader_of(match, self.students), target)
+        uploader = _uploader_of(match, self.students)
+        folder = self._folder_of(uploader, target)
+        uploads = self.uploads.setdefault(uploader.name, [])
+        if match.string not in uploads:
+            uploads.append(match.string)
         if match.groupdict().get("late"):
             self.late.add(folder)
 

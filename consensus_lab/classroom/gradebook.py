@@ -1,8 +1,16 @@
 """Writes marks in the form that Moodle or Canvas takes back: their own class list, with one column filled in.
 
-Only students with a final mark get a row, and only the columns that the upload needs are kept. So the upload changes
-nothing else: Canvas would take an empty cell for a mark to delete, and Moodle would take an older comment for a new
-one. A student's *account* is the number by which Moodle or Canvas knows the student.
+**An uploaded mark is one that the teacher means.**
+
+1. It is for the one lesson or assignment that counts, and is scaled to the maximum in the list.
+2. It is final. Late work and work that lacks an exercise keep their marks, and the summary lists them.
+3. It changes no grade that the list already has, unless the teacher names that student. The list doesn't say who gave
+   a grade, so this also holds for one that was uploaded from an earlier grading.
+
+No other student gets a row, and only the columns that the upload needs are kept. So the upload changes nothing else:
+Canvas would take an empty cell for a mark to delete, and Moodle would take an older comment for a new one.
+
+A student's *account* is the number by which Moodle or Canvas knows the student.
 """
 
 from __future__ import annotations
@@ -10,13 +18,14 @@ from __future__ import annotations
 import csv
 import io
 import re
-from collections import Counter
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import NamedTuple
 
 from consensus_lab.classroom import Row
-from consensus_lab.classroom.cells import letters, number_in
-from consensus_lab.classroom.class_list import Student, for_each_student, participant_of, student_of
+from consensus_lab.classroom.cells import letters, number_in, visible
+from consensus_lab.classroom.class_list import Student, candidates_for, for_each_student, participant_of, student_of
 from consensus_lab.classroom.list_file import read_table
 from consensus_lab.classroom.worksheet import Participant, Worksheet
 from consensus_lab.language.bad_input import BadInput
@@ -37,11 +46,39 @@ NO_MAXIMUM = (
     '{path} needs the same number of points in every row under "{heading}". The assignment must be graded in points '
     "and not on a scale"
 )
-NOT_SCALED = (
-    'warning: they are not scaled, because the gradebook has no maximum for this assignment in a row "Points '
-    'Possible". Export it again with that row, unless the assignment has the same points as the lesson'
+NO_POINTS_POSSIBLE = (
+    'the grades cannot be scaled, because {path} has no maximum for "{heading}" in a row "Points Possible". Give the '
+    "assignment its points in Canvas, and export the gradebook again"
 )
+CHANGED_SINCE_EXPORT = (
+    "Canvas replaces a grade that was entered after you exported the gradebook, so export it again for each grading"
+)
+WHICH_STUDENT = "--replace {name} must fit exactly one student of the class list. Use a full name or an ID"
 WHICH_ASSIGNMENT = "use --assignment to choose one of the assignments in {path}, by title or number: {assignments}"
+
+EVERYONE = "all"
+"""Lets the marks replace the grades of all students, except those who are excused."""
+
+
+class HeldBack(NamedTuple):
+    """A mark that is left out of the upload, because the list has another grade."""
+
+    account: str
+    student: str
+    grade: str  # as the list has it
+    mark: str
+
+    @property
+    def is_excused(self) -> bool:
+        return _is_excuse(self.grade)
+
+
+class Upload(NamedTuple):
+    """A gradebook that has been filled in."""
+
+    text: str  # of the CSV file
+    notes: list[str]  # for the teacher, on what the file contains
+    held_back: list[HeldBack]
 
 
 @dataclass(frozen=True)
@@ -50,7 +87,8 @@ class Gradebook:
 
     headings: list[str]  # the last column takes the mark
     cells: dict[str, list[str]]  # by the student's number in Moodle or Canvas (the account): the cells before the mark
-    maximum: float  # the assignment's full points, or 0 if it has none
+    grades: dict[str, str]  # by account: the cell with the grade that the list already has
+    maximum: float  # the assignment's full points
     allows_extra_points: bool  # whether a mark may exceed the maximum; Moodle silently skips such a mark
     worksheet: Worksheet | None = None  # only for Moodle
     participants: dict[str, Participant] = field(default_factory=dict)  # only for Moodle, by account
@@ -79,15 +117,18 @@ class Gradebook:
         section_column = plain_headings.index("section")
 
         cells = {}
+        grades = {}
         for student, row in zip(students, rows, strict=True):
-            is_excused = letters(row[mark_column]) == "ex"  # Canvas writes "EX". Uploading a mark would cancel that.
-            if student.account and not is_excused:
+            if student.account:
                 cells[student.account] = [_last_name_first(student), student.account, row[section_column]]
+                grades[student.account] = visible(row[mark_column])
 
+        mark_heading = headings[mark_column].strip()
         maximum_cells = [row[mark_column] for row in rows if letters(row[0]) == "pointspossible"]
         maximum = number_in(maximum_cells[0]) if maximum_cells else None
-        upload_headings = ["Student", "ID", "Section", headings[mark_column].strip()]
-        return cls(upload_headings, cells, maximum=maximum or 0, allows_extra_points=True)
+        if not maximum:
+            raise BadInput(tr(NO_POINTS_POSSIBLE, path=path, heading=mark_heading))
+        return cls(["Student", "ID", "Section", mark_heading], cells, grades, maximum, allows_extra_points=True)
 
     @classmethod
     def _of_moodle(cls, path: Path, worksheet: Worksheet) -> Gradebook:
@@ -98,52 +139,84 @@ class Gradebook:
         if not maximum:
             raise BadInput(tr(NO_MAXIMUM, path=path, heading=headings[columns.maximum]))
         cells = {}
+        grades = {}
         participants = {}
         for row in worksheet.table.rows:
             student = participant_of(worksheet, row)
             # The date of the last grading goes back, too. Moodle skips a mark if the grade has changed since then.
             cells[student.account] = [row[columns.identifier], student.name, row[columns.modified]]
+            grades[student.account] = visible(row[columns.grade])
             participants[student.account] = Participant(student.name, row)
         # Moodle looks for its headings in the teacher's language, so they go back as they came.
         upload_headings = [headings[columns.identifier], "Name", headings[columns.modified], headings[columns.grade]]
         return cls(
-            upload_headings, cells, maximum, allows_extra_points=False, worksheet=worksheet, participants=participants
+            upload_headings,
+            cells,
+            grades,
+            maximum,
+            allows_extra_points=False,
+            worksheet=worksheet,
+            participants=participants,
         )
 
-    def filled(self, results: list[Row]) -> tuple[str, list[str]]:
-        """Fill in the marks. Return the text of the CSV file, and notes for the teacher on what it contains and lacks.
+    def accounts_of(self, names: Iterable[str], students: Sequence[Student]) -> set[str]:
+        """The accounts of the students whose grades the teacher allows us to replace. Raises BadInput."""
+        accounts = set()
+        for name in names:
+            if name == EVERYONE:
+                accounts |= {account for account, grade in self.grades.items() if not _is_excuse(grade)}
+                continue
+            # A comma is either a part of one name, as in "Lovelace, Ada", or it separates several.
+            for part in [name] if _students_meant_by(name, students) else re.split("[,，]", name):
+                meant = _students_meant_by(part.strip(), students)
+                if len(meant) != 1:
+                    raise BadInput(tr(WHICH_STUDENT, name=part.strip()))
+                accounts.add(meant.pop().account)
+        return accounts
+
+    def filled(self, results: list[Row], lesson: str, replaceable: Collection[str] = ()) -> Upload:
+        """Fill in the marks for a lesson or an assignment. They may replace the grades of the `replaceable` accounts.
 
         `results` has a row for each graded submission. `class_list.identify` has added its "account", which is the
-        student's number in Moodle or Canvas.
+        student's number in Moodle or Canvas. A row whose mark is held back gains the field "held_back".
         """
-        lesson = _most_common_lesson(results)  # one column can hold the marks of only one lesson
         output = io.StringIO()
         writer = csv.writer(output, lineterminator="\n")
         writer.writerow([spreadsheet_cell(heading) for heading in self.headings])
 
         marked_accounts: list[str] = []
+        held_back: list[HeldBack] = []
         omissions: list[str] = []
-        for result in sorted(for_each_student(results), key=lambda result: result["student"]):
+        for row in sorted(results, key=lambda row: row["student"]):
             # There is no mark for another lesson, for a submission without any points to earn, or for an unjudged one.
-            has_final_mark = result["lesson"] == lesson and result["max_score"] and result["status"] != "unjudged"
-            if has_final_mark and result.get("account") in self.cells:
-                cells = [*self.cells[result["account"]], self._mark(result)]
-                writer.writerow([spreadsheet_cell(cell) for cell in cells])
-                marked_accounts.append(result["account"])
-            elif "id" in result and result["status"] != "unjudged":  # The others are among the teacher's decisions.
-                omissions.append(tr("no grade to upload for {student}", student=result["student"]))
-        return output.getvalue(), self._notes(lesson, marked_accounts) + omissions
+            has_final_mark = row["lesson"] == lesson and row["max_score"] and row["status"] != "unjudged"
+            for result in for_each_student([row]):
+                account = result.get("account", "")
+                if not has_final_mark or account not in self.cells:
+                    if "id" in result and row["status"] != "unjudged":  # The others are among the teacher's decisions.
+                        omissions.append(tr("no grade to upload for {student}", student=result["student"]))
+                    continue
+                mark = self._mark(row)
+                if _would_change(self.grades[account], mark) and account not in replaceable:
+                    held_back.append(HeldBack(account, self._name_of(account), self.grades[account], mark))
+                    row["held_back"] = True
+                    continue
+                writer.writerow([spreadsheet_cell(cell) for cell in (*self.cells[account], mark)])
+                marked_accounts.append(account)
+        return Upload(output.getvalue(), self._notes(lesson, marked_accounts) + omissions, held_back)
 
-    def _notes(self, lesson: str | None, marked_accounts: list[str]) -> list[str]:
+    def _name_of(self, account: str) -> str:
+        return self.participants[account].name if self.worksheet else self.cells[account][0]
+
+    def _notes(self, lesson: str, marked_accounts: list[str]) -> list[str]:
         """Tell the teacher how many marks the file has, how they are scaled, and which of them Moodle may skip."""
         sentence = 'grades for {lesson} written to the column "{column}": {count}'
         notes = [tr(sentence, column=self.headings[-1], count=len(marked_accounts), lesson=lesson or "-")]
-        if self.maximum:
-            notes.append(tr("they are scaled to the assignment's maximum of {maximum:g}", maximum=self.maximum))
-        else:
-            notes.append(tr(NOT_SCALED))
+        notes.append(tr("they are scaled to the assignment's maximum of {maximum:g}", maximum=self.maximum))
         if self.worksheet:
             notes += self.worksheet.warnings([self.participants[account] for account in marked_accounts])
+        elif marked_accounts:
+            notes.append(tr(CHANGED_SINCE_EXPORT))
         return notes
 
     def _mark(self, result: Row) -> str:
@@ -151,16 +224,32 @@ class Gradebook:
         fraction = result["score"] / result["max_score"]
         if not self.allows_extra_points:
             fraction = min(fraction, 1)
-        full_points = self.maximum or result["max_score"]
-        return f"{fraction * full_points:.2f}"
+        return f"{fraction * self.maximum:.2f}"
 
 
-def _most_common_lesson(results: list[Row]) -> str | None:
-    """Return the lesson that most students have handed in. In a tie, that is the first in alphabetical order."""
-    counts: Counter[str] = Counter(result["lesson"] for result in results if result["max_score"])
-    if not counts:
-        return None
-    return max(sorted(counts), key=lambda lesson: counts[lesson])
+def _would_change(grade: str, mark: str) -> bool:
+    """Whether a cell has a grade other than this mark. 60 and 60,00 are the same, and a dash is no grade."""
+    if not letters(grade):
+        return False
+    number = number_in(grade)
+    return number is None or f"{number:.2f}" != mark
+
+
+def _is_excuse(grade: str) -> bool:
+    """Canvas writes "EX" for a student who is excused. Uploading a mark would cancel that."""
+    return letters(grade) in ("ex", "excused")
+
+
+def typed_name(student: Student, students: Sequence[Student]) -> str:
+    """The name by which `Gradebook.accounts_of` finds this student and no other."""
+    is_clear = student.name != EVERYONE and _students_meant_by(student.name, students) == {student}
+    return student.name if is_clear else f"{student.name} ({student.account})"
+
+
+def _students_meant_by(name: str, students: Sequence[Student]) -> set[Student]:
+    """The students with this name, ID, email address or account."""
+    with_account = [student for student in students if student.account]
+    return {*candidates_for(name, with_account), *(student for student in with_account if student.account == name)}
 
 
 def _assignment_column(path: Path, headings: list[str], wanted: str) -> int:

@@ -53,6 +53,12 @@ class Submissions:
     ignored: tuple[Path, ...] = ()  # files and folders that hold no submission
     handed_in: dict[str, HandedIn] = field(default_factory=dict)  # by student, and numbered in the same way
     entries: frozenset[Path] = frozenset()  # the files and folders that lie directly in the folder of a class
+    uploads: dict[str, list[str]] = field(default_factory=dict)  # the names in a download, by uploader
+
+    @property
+    def lessons(self) -> list[str]:
+        """The names of the lessons that will be graded."""
+        return sorted({file.lesson for file in self.files.values()} - {""})
 
     def __len__(self) -> int:
         return len(self.files)
@@ -63,8 +69,10 @@ class Submissions:
     def annotate(self, rows: list[Row], students: Sequence[Student]) -> None:
         """Note in the result of each file if it was "late", and if its "name_in_pack" is another listed student's."""
         late = {file for submission, files in self.handed_in.values() if submission.is_late for file in files}
+        late_in_list = {student for student in students if student.is_late}
         for row in rows:
-            if row["student"] in late:
+            is_late_in_list = late_in_list and late_in_list.intersection(owners_of(row["student"], students))
+            if row["student"] in late or is_late_in_list:
                 row["late"] = True
             answers = self.files[row["student"]]
             name = answers.pack.about.student if isinstance(answers, Answers) and answers.pack else ""
@@ -113,7 +121,7 @@ def downloaded(
         except BadInput as error:
             raise BadInput(downloads.with_real_names(str(error))) from None
         ignored = tuple(Path(downloads.with_real_names(entry)) for entry in collector.ignored)
-        yield replace(everyone, shown=downloads.with_real_names, ignored=ignored)
+        yield replace(everyone, shown=downloads.with_real_names, ignored=ignored, uploads=downloads.uploads)
 
 
 def _listed(collector: Collector, assigned: Collection[str]) -> Submissions:

@@ -63,6 +63,8 @@ ENGLISH_DATE = re.compile(
     r"\d{4}, +\d\d?:\d\d( [AP]M)?",
     re.IGNORECASE,
 )
+YEAR_OR_TIME = re.compile(r"\d{4}|\d:\d\d")
+"""Tells a date from a duration, in any language."""
 
 WILL_SKIP = "Moodle will skip {count} of these grades, because the worksheet says that they cannot be changed:"
 UNLOCK = (
@@ -193,6 +195,17 @@ class Worksheet:
         if column < len(row) and _has_alias(row[column], self.alias):
             return identifier_in(row[column])
         return None
+
+    def is_late(self, row: list[str]) -> bool:
+        """Whether the status in a row says that the work was handed in late.
+
+        Moodle adds remarks to a status, as in "Submitted for grading - 2 days 3 hours late - Graded", or in Chinese
+        "已提交请评分 - 迟2 天 3 小时". Their words vary by language and version, but only a remark on lateness has a
+        duration. That on an extension has a date, and the others have no number.
+        """
+        statuses = [cell for heading, cell in zip(self.table.headings, row, strict=False) if letters(heading) in STATUS]
+        remarks = statuses[0].split(" - ")[1:] if statuses else []
+        return any(re.search(r"\d", remark) and not YEAR_OR_TIME.search(remark) for remark in remarks)
 
     def warnings(self, marked: list[Participant]) -> list[str]:
         """Say which of these students' marks Moodle will or may skip in an upload, and how to prevent that."""

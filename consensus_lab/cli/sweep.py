@@ -2,19 +2,22 @@
 
 from __future__ import annotations
 
-import os
 import sys
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass
+from functools import cached_property
 from itertools import product
 from pathlib import Path
 from typing import Any
 
 import click
 
+from consensus_lab.check.engine.select_engine import available_cores
 from consensus_lab.check.fuzz.fault_profile import refuse_unsimulated
 from consensus_lab.check.wrong_variants import bank
-from consensus_lab.classroom.class_list import identify
-from consensus_lab.classroom.gradebook import Gradebook
+from consensus_lab.classroom.class_list import Student, author, identify
+from consensus_lab.classroom.feedback_archive import return_addresses
+from consensus_lab.classroom.gradebook import Gradebook, Upload
 from consensus_lab.classroom.submissions import Submissions, downloaded
 from consensus_lab.cli import exit_on, group_with_examples, was_given
 from consensus_lab.cli.arguments import (
@@ -35,14 +38,14 @@ from consensus_lab.cli.arguments import (
     students_from,
     target_with_cast,
     together,
-    write,
 )
+from consensus_lab.cli.class_grading import is_archive, lesson_that_counts, prepare_feedback, show_how_to_replace
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import refuse_a_bool
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
-from consensus_lab.grading.workbook import writing
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
@@ -56,14 +59,16 @@ from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
 from consensus_lab.sweep.assigned import by_student
 from consensus_lab.sweep.class_page import class_page
 from consensus_lab.sweep.class_summary import class_lines
-from consensus_lab.sweep.feedback import write_feedback
+from consensus_lab.sweep.feedback import write_feedback, write_feedback_archive
 from consensus_lab.sweep.kinds import BOUNDS, common_row
-from consensus_lab.sweep.report import as_csv, as_json, report_lines
+from consensus_lab.sweep.outputs import CSV_ENCODING, Outputs, partial_name, written_together
+from consensus_lab.sweep.report import as_csv, as_json, has_score, report_lines
 from consensus_lab.sweep.resume import KeptResults
 from consensus_lab.sweep.work import Row
 from consensus_lab.work.assignments import Assignment
 
 MOST_SEEDS = 10_000_000
+OUTPUT_OPTIONS = ("json", "csv", "gradebook", "html", "feedback")
 PEM_FILE = click.Path(exists=True, dir_okay=False)
 """A certificate or a key."""
 
@@ -196,9 +201,11 @@ def mutants(protocol_name: str, **options: Any) -> None:
     "Grade a class's submissions.",
     "sweep submissions class/ --csv grades.csv --html class.html",
     "sweep submissions class/ --unit paxos,zab --csv grades.csv --feedback feedback/",
+    "sweep submissions all.zip --unit paxos --class list.csv --gradebook upload.csv --feedback feedback.zip",
 )
 @click.argument("paths", nargs=-1, required=True, type=PATH)
 @assignment_options
+@click.option("--lesson", default="", metavar="NAME", help="Grade this whole lesson, and no other.")
 @click.option(
     "--timeout", default=PATIENCE, show_default=True, type=PROCESSOR_TIME, help="CPU time limit for each submission."
 )
@@ -234,13 +241,20 @@ def mutants(protocol_name: str, **options: Any) -> None:
     "--assignment", default="", metavar="TITLE", help="The column of the Canvas gradebook that receives the grades."
 )
 @click.option(
+    "--replace",
+    multiple=True,
+    metavar="STUDENT",
+    help="Upload this student's grade even if the class list has another one. Give a name or an ID, or 'all'. You can "
+    "repeat this option.",
+)
+@click.option(
     "--html", type=OutputFile(), metavar="FILE", help="Write a web page that summarizes what the class got wrong."
 )
 @click.option(
     "--feedback",
-    type=click.Path(file_okay=False, path_type=Path),
-    metavar="FOLDER",
-    help="Write a report for each student into this folder.",
+    type=PATH,
+    metavar="FOLDER|FILE.zip",
+    help="Write a report for each student into this folder, or into a zip file that Moodle or Canvas imports.",
 )
 @sweep_options
 def submissions(
@@ -259,42 +273,48 @@ def submissions(
     anything that you can do.
     """
     units = assignment_from(options["whole_path"], options["units"], tests)
+    if units and options["lesson"]:
+        raise BadInput(tr("--lesson grades a whole lesson, so it does not go with --path or --unit"))
+    lesson = find_lesson(options["lesson"]).name if options["lesson"] else ""
     settings = grading_settings(tests, units, options)
     students = students_from(class_list, options["encoding"])
-    gradebook = open_gradebook(class_list, options["encoding"] or "", assignment, options["gradebook"])
-    feedback = options["feedback"]
-    if feedback:
-        with writing(feedback):  # If this fails, the teacher should know before the class is graded.
-            feedback.mkdir(parents=True, exist_ok=True)
+    gradebook = open_gradebook(class_list, assignment, options)
+    replaceable = gradebook.accounts_of(options["replace"], students) if gradebook else set()
 
-    with downloaded(paths, students, assigned=settings.get("assigned", ())) as everyone:
-        # With --resume, only the submissions without a stored result are graded.
-        stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
-        ungraded = stored_results.left(everyone) if stored_results else everyone
-        options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
-        work = Work("submissions", settings | {"language": language()})
-        by_file = run_sweep(work, ungraded, options, stored_results)
+    with downloaded(paths, students, assigned=[lesson] if lesson else settings.get("assigned", ())) as everyone:
+        if lesson and lesson not in everyone.lessons:
+            raise BadInput(tr("no submission has the lesson {lesson}", lesson=lesson))
+        counted = units.name if units else lesson
+        if gradebook and not counted:
+            counted = lesson_that_counts(everyone, has_hidden_tests=tests is not None)
+        if options["feedback"]:
+            prepare_feedback(options["feedback"], everyone, students)
+
+        by_file = grade_files(everyone, settings, options)
         everyone.annotate(by_file.tally.rows, students)
         sweep = by_student(by_file, everyone, units) if units else by_file
         # Match the results with the class list, to find the students who have no result.
         sweep.missing = identify(sweep.tally.rows, students) if students else None
-
-        click.echo("\n".join(in_clauses(line) for line in report_lines(sweep, class_lines(sweep, everyone))))
-        # `warning()` is empty unless the submissions had to run with this user's own rights.
-        was_graded_here = ungraded and not options["scheduler"]
-        if was_graded_here and warning():
-            click.echo(warning(), err=True)
-        write_marks(sweep, gradebook, options)
-        page = options["html"]
-        if page:
-            runs_folder = page.with_name(f"{page.stem}-runs")
-            if units and students:
-                identify(by_file.tally.rows, students)  # The page must know the details that it may not reveal.
-            write(page, class_page(by_file, everyone, runs_folder))
-    sys.exit(exit_code_of(sweep))
+        if units and students and options["html"]:
+            identify(by_file.tally.rows, students)  # The page must know the details that it may not reveal.
+        upload = gradebook.filled(sweep.tally.rows, counted, replaceable) if gradebook and sweep.complete else None
+        sys.exit(report_on_class(GradedClass(everyone, students, by_file, sweep, upload), options))
 
 
 # -- grading a class ---------------------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class GradedClass:
+    everyone: Submissions
+    students: Sequence[Student]  # empty without a class list
+    by_file: Sweep  # with a row for each student and lesson
+    marks: Sweep  # the same, or with one row for each student if units were assigned
+    upload: Upload | None
+
+    @cached_property
+    def return_addresses(self) -> dict[str, str]:
+        return return_addresses(self.everyone.uploads, self.students)
 
 
 def grading_settings(tests: Path | None, units: Assignment | None, options: dict[str, Any]) -> Row:
@@ -308,41 +328,90 @@ def grading_settings(tests: Path | None, units: Assignment | None, options: dict
     return settings
 
 
-def open_gradebook(
-    class_list: Path | None, encoding: str, assignment: str, output_file: Path | None
-) -> Gradebook | None:
+def open_gradebook(class_list: Path | None, assignment: str, options: dict[str, Any]) -> Gradebook | None:
     """Read the class list as a gradebook to fill in, or return None if the user has asked for none."""
+    output_file = options["gradebook"]
     if (output_file and not class_list) or (assignment and not output_file):
         raise BadInput(tr("--assignment needs --gradebook, and --gradebook needs --class"))
+    if options["replace"] and not output_file:
+        raise BadInput(tr("--replace needs --gradebook"))
     if class_list and output_file:
-        return Gradebook.of(class_list, assignment, encoding)
+        return Gradebook.of(class_list, assignment, options["encoding"] or "")
     return None
 
 
-def write_marks(sweep: Sweep, gradebook: Gradebook | None, options: dict[str, Any]) -> None:
-    """Write the students' reports and the files of marks, and say what the file for upload contains and lacks."""
-    try:
-        if options["feedback"]:
-            write_feedback(sweep.tally.rows, options["feedback"])
-            click.echo("\n" + tr("The students' reports are in {folder}", folder=options["feedback"]))
-    finally:
-        write_reports(sweep, options)  # They name the students' reports, but must not be lost along with them.
-    if gradebook:
-        text, notes = gradebook.filled(sweep.tally.rows)
-        write(options["gradebook"], text)
-        click.echo("\n" + "\n".join(f"  {one_line(note)}" for note in notes))
-    warn_of_incomplete_files(sweep, options)
+def grade_files(everyone: Submissions, settings: Row, options: dict[str, Any]) -> Sweep:
+    """Grade each file of a class. With --resume, only those without a stored result are graded."""
+    stored_results = KeptResults(options["resume"], settings) if options["resume"] else None
+    ungraded = stored_results.left(everyone) if stored_results else everyone
+    options["batch"] = options["batch"] or 1  # Grading one submission takes long enough to fill a batch.
+    return run_sweep(Work("submissions", settings | {"language": language()}), ungraded, options, stored_results)
 
 
-def warn_of_incomplete_files(sweep: Sweep, options: dict[str, Any]) -> None:
-    """After Ctrl-C the files have only the results so far, but may have replaced those of a complete run."""
-    has_written_files = any(options[name] for name in ("csv", "json", "gradebook", "feedback", "html"))
-    if sweep.interrupted and has_written_files:
-        sentence = (
-            "Grading was interrupted, so the files that were just written are incomplete. Run the command again before "
-            "you use them. With --resume FILE, a later run continues where an interrupted one has stopped."
-        )
-        click.echo("\n" + tr(sentence), err=True)
+def report_on_class(graded: GradedClass, options: dict[str, Any]) -> ExitCode:
+    """Print the summary, and write the files. If the grading has not succeeded, the earlier files stay."""
+    sweep = graded.marks
+    print_summary(graded, options)
+    # If nothing could be graded, the cause is usually the machine or the hidden tests, and not the whole class.
+    has_failed = not any(map(has_score, graded.by_file.tally.rows)) and has_earlier_results(options)
+    if sweep.complete and not has_failed:
+        try:
+            write_class_files(graded, options)
+            return exit_code_of(sweep)
+        except KeyboardInterrupt:  # The examples on the page take a while.
+            sweep.interrupted = True
+    write_partial_reports(sweep, options)
+    if sweep.interrupted and not options["resume"]:
+        click.echo(tr("With --resume FILE, a later run continues where an interrupted one has stopped."), err=True)
+    return ExitCode.INCONCLUSIVE
+
+
+def print_summary(graded: GradedClass, options: dict[str, Any]) -> None:
+    without_feedback = []
+    if options["feedback"] and is_archive(options["feedback"]):
+        authors = sorted({author(row["student"]) for row in graded.marks.tally.rows})
+        without_feedback = [name for name in authors if name not in graded.return_addresses]
+    held_back = graded.upload.held_back if graded.upload else []
+    details = class_lines(graded.marks, graded.everyone, held_back, without_feedback)
+    click.echo("\n".join(in_clauses(line) for line in report_lines(graded.marks, details)))
+    if graded.upload:
+        show_how_to_replace(graded.upload, graded.students)
+    # `warning()` is empty unless the submissions had to run with this user's own rights.
+    was_graded_here = graded.by_file.batches and not options["scheduler"]
+    if was_graded_here and warning():
+        click.echo(warning(), err=True)
+
+
+def has_earlier_results(options: dict[str, Any]) -> bool:
+    paths = [options[name] for name in OUTPUT_OPTIONS if options[name]]
+    return any(path.is_file() or any(path.glob("*.txt")) for path in paths)
+
+
+def write_class_files(graded: GradedClass, options: dict[str, Any]) -> None:
+    """Write all files that the options ask for, and say what the reports and the file for upload contain."""
+    rows = graded.marks.tally.rows
+    page = options["html"]
+    feedback = options["feedback"]
+    edited_reports = []
+    with written_together() as outputs:
+        if page:
+            runs_folder = page.with_name(f"{page.stem}-runs")
+            outputs.write_text(page, class_page(graded.by_file, graded.everyone, runs_folder, outputs))
+        if feedback and is_archive(feedback):
+            write_feedback_archive(rows, feedback, graded.return_addresses, outputs)
+        elif feedback:
+            edited_reports = write_feedback(rows, feedback, outputs)
+        write_reports(graded.marks, options, outputs)  # They name the students' reports.
+        if graded.upload:
+            outputs.write_text(options["gradebook"], graded.upload.text, CSV_ENCODING)
+
+    if feedback:
+        click.echo("\n" + tr("The students' reports are in {folder}", folder=feedback))
+    if edited_reports:
+        sentence = "These files there were edited, so they were kept, although their points may be outdated: {files}"
+        click.echo(one_line(tr(sentence, files=tr(", ").join(edited_reports))))
+    if graded.upload:
+        click.echo("\n" + "\n".join(f"  {one_line(note)}" for note in graded.upload.notes))
 
 
 # -- what all sweeps share ---------------------------------------------------------------------------------------------
@@ -364,7 +433,7 @@ def read_range(name: str, text: str) -> list[int]:
 
 def search_limits(options: dict[str, Any], search_count: int) -> Row:
     """Return what a worker needs to limit each of this many searches."""
-    workers = options["workers"] or os.cpu_count() or 1
+    workers = options["workers"] or available_cores()
     # We don't know how the workers of an existing cluster are spread over its machines. Dask divides their memory.
     searches_at_once = 1 if options["scheduler"] else min(workers, search_count)
     return {
@@ -428,16 +497,33 @@ def run_checks_and_exit(work: Work, items: Collection[Any], options: dict[str, A
         for failure in sweep.tally.failures:
             refuse_a_bool(failure["what"])
     click.echo("\n".join(in_clauses(line) for line in report_lines(sweep)))
-    write_reports(sweep, options)
+    if sweep.complete:
+        with written_together() as outputs:
+            write_reports(sweep, options, outputs)
+    else:
+        write_partial_reports(sweep, options)
     sys.exit(exit_code_of(sweep))
 
 
-def write_reports(sweep: Sweep, options: dict[str, Any]) -> None:
-    """Write the reports that the options --json and --csv ask for."""
-    if options["json"] is not None:
-        write(options["json"], as_json(sweep))
-    if options["csv"] is not None:
-        write(options["csv"], as_csv(sweep))
+def write_reports(sweep: Sweep, paths: dict[str, Any], outputs: Outputs) -> None:
+    """Write the reports for which there are paths under "json" and "csv"."""
+    if paths.get("json"):
+        outputs.write_text(paths["json"], as_json(sweep))
+    if paths.get("csv"):
+        outputs.write_text(paths["csv"], as_csv(sweep), CSV_ENCODING)
+
+
+def write_partial_reports(sweep: Sweep, options: dict[str, Any]) -> None:
+    """Write incomplete results under other names. Nothing is written for an upload, for students or for a lecture."""
+    wanted = [str(options[name]) for name in OUTPUT_OPTIONS if options.get(name)]
+    if wanted:
+        sentence = "The results are incomplete, so nothing was written to {files}"
+        click.echo("\n" + tr(sentence, files=tr(", ").join(wanted)), err=True)
+    paths = {name: partial_name(options[name]) for name in ("json", "csv") if options[name]}
+    if paths and sweep.tally.done:
+        with written_together() as outputs:
+            write_reports(sweep, paths, outputs)
+        click.echo(tr("The results so far are in {files}", files=tr(", ").join(map(str, paths.values()))), err=True)
 
 
 def exit_code_of(sweep: Sweep) -> ExitCode:

@@ -8,6 +8,7 @@ A *sweep* checks a list of items, which are seeds, bounds, wrong variants or stu
 - `campaign` spreads the fuzzer's seeds over the workers.
 - `resume` stores the results of a class as they come in, and `class_page` sums up what the class got wrong.
 - `class_summary` tells the teacher about a graded class, and `feedback` tells its students.
+- `outputs` writes the files of a sweep, either all of them or none.
 
 Class lists and the downloads from Moodle or Canvas are read by the package `classroom`.
 """

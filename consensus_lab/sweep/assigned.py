@@ -3,15 +3,57 @@
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from functools import cache
+from typing import NamedTuple
 
 from consensus_lab.classroom.submissions import Submissions
+from consensus_lab.grading.grade import GraderFailed, grade_text
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.reports import Report
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.steps.units import units
 from consensus_lab.sweep.kinds import exercises_of
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row, Tally
 from consensus_lab.work.answers import Answers
 from consensus_lab.work.assignments import Assignment, Task, name_of, report_without_work, tasks_of
+
+
+class Choice(NamedTuple):
+    """Something that a teacher may have assigned: a whole lesson, or the main steps of a unit."""
+
+    name: str
+    is_whole_lesson: bool
+    points: float
+
+    @property
+    def options(self) -> list[str]:
+        return ["--lesson" if self.is_whole_lesson else "--unit", self.name]
+
+
+def choices_among(lessons: Sequence[str]) -> Iterator[Choice]:
+    """Each of these lessons, after the units that begin in it. Raises BadInput."""
+
+    @cache
+    def tests_of(lesson: str) -> Report:
+        try:
+            return grade_text(find_lesson(lesson), "", collects_only=True)
+        except GraderFailed as error:
+            raise BadInput(str(error)) from None
+
+    def points_of(task: Task) -> float:
+        return sum(result.points for result in tests_of(task.lesson).exercises.get(task.exercise, ()))
+
+    for lesson in lessons:
+        for unit in units():
+            tasks = tasks_of(unit) if lesson in (each.name for each in unit.lessons) else []
+            handed_in = [task.lesson for task in tasks if task.lesson in lessons]
+            if handed_in and handed_in[0] == lesson:
+                yield Choice(name_of(unit), is_whole_lesson=False, points=sum(map(points_of, tasks)))
+        yield Choice(lesson, is_whole_lesson=True, points=tests_of(lesson).max_score)
 
 
 def by_student(sweep: Sweep, everyone: Submissions, assignment: Assignment) -> Sweep:
@@ -51,6 +93,7 @@ class _MarkSheet:
             if lesson.name not in by_lesson:
                 report = report_without_work(lesson, self._exercises[lesson.name])
                 by_lesson[lesson.name] = list(exercises_of(report, absent=()))
+        self._by_lesson = by_lesson
         self._worth = {
             Task(lesson, exercise["exercise"]): exercise["max_score"]
             for lesson, exercises in by_lesson.items()
@@ -63,6 +106,9 @@ class _MarkSheet:
         earned = {Task(exercise["lesson"], exercise["exercise"]): exercise["score"] for exercise in exercises}
         units = [self._points_of(name_of(unit), tasks_of(unit), earned) for unit in self._assignment.units]
         status, first_error = self._verdict_on(files)
+        missing = self._missing_lessons(files) if status != "unjudged" else []
+        exercises += [exercise for lesson in missing for exercise in self._without_work(lesson)]
+        exercises.sort(key=lambda exercise: exercise["lesson"])
         row: Row = {
             "lesson": self._assignment.name,
             "score": sum(unit["score"] for unit in units),
@@ -71,6 +117,11 @@ class _MarkSheet:
             "units": units,
             "exercises": exercises,
         }
+        absent = [name for file in files for name in file.get("absent", ())]
+        if absent:
+            row["absent"] = absent
+        if missing:
+            row["absent_lessons"] = missing
         suspicions = [f"{file['lesson']}: {file['suspicious']}" for file in files if "suspicious" in file]
         if suspicions:
             row["suspicious"] = "; ".join(suspicions)
@@ -85,6 +136,15 @@ class _MarkSheet:
             row["name_in_pack"] = ", ".join(sorted(names_in_packs))
         row["report"] = self._report_on(files)
         return row, first_error
+
+    def _missing_lessons(self, files: list[Row]) -> list[str]:
+        return [lesson for lesson in self._exercises if all(file["lesson"] != lesson for file in files)]
+
+    def _without_work(self, lesson: str) -> Iterator[Row]:
+        """The rows for the exercises of a lesson that was not handed in."""
+        for exercise in self._by_lesson[lesson]:
+            row = {name: exercise[name] for name in ("number", "exercise", "title", "max_score")}
+            yield row | {"lesson": lesson, "status": "unwritten", "score": 0.0}
 
     def _report_on(self, files: list[Row]) -> str:
         """What the student is told of each lesson."""
@@ -103,7 +163,7 @@ class _MarkSheet:
         """A student's status, and its reason. A mark is not final if a file that may have points was not graded."""
         of_lessons = [file for file in files if file["lesson"]]
         unreadable = [file for file in files if not file["lesson"]]
-        missing = [lesson for lesson in self._exercises if all(file["lesson"] != lesson for file in of_lessons)]
+        missing = self._missing_lessons(files)
         for file in of_lessons:
             if file["status"] == "unjudged" or not file["exercises"]:
                 return "unjudged", f"{file['lesson']}: {file['error'] or tr('not judged')}"

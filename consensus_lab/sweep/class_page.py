@@ -20,6 +20,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.sim.trace_files import command
+from consensus_lab.sweep.outputs import Outputs
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row
 
@@ -37,14 +38,15 @@ class Attempt(NamedTuple):
     exercise: Row  # one of that row's "exercises"
 
 
-def class_page(sweep: Sweep, submissions: Submissions, runs: Path) -> str:
+def class_page(sweep: Sweep, submissions: Submissions, runs: Path, outputs: Outputs) -> str:
     """Return an HTML page on what a class got wrong, from the results of grading its `submissions`.
 
-    The example runs that the page mentions are written into the folder `runs`. Raises BadInput.
+    The example runs that the page mentions are written into the folder `runs`. Raises BadInput, and passes
+    Ctrl-C on as KeyboardInterrupt.
     """
     rows = sorted(sweep.tally.rows, key=lambda row: row["student"])
     frequent_failures = sorted(_group_by_failure(rows), key=len, reverse=True)[:MAX_FAILURES]
-    examples = _make_examples(sweep, frequent_failures, submissions, runs)
+    examples = _make_examples(sweep, frequent_failures, submissions, runs, outputs)
     failure_sections = [
         _failure_section(attempts, examples.get(rank, "")) for rank, attempts in enumerate(frequent_failures, start=1)
     ]
@@ -136,7 +138,9 @@ def _folded(title: str, text: str) -> str:
 # -- examples ----------------------------------------------------------------------------------------------------------
 
 
-def _make_examples(sweep: Sweep, failures: list[list[Attempt]], submissions: Submissions, runs: Path) -> dict[int, str]:
+def _make_examples(
+    sweep: Sweep, failures: list[list[Attempt]], submissions: Submissions, runs: Path, outputs: Outputs
+) -> dict[int, str]:
     """Grade an anonymous example of each failure. Return the HTML of the examples, by the failure's rank from 1."""
     copies: dict[int, Row] = {}
     for rank, attempts in enumerate(failures, start=1):
@@ -144,8 +148,9 @@ def _make_examples(sweep: Sweep, failures: list[list[Attempt]], submissions: Sub
         if copy is not None:
             copies[rank] = copy | {"student": str(rank)}  # the rank takes the place of the student's name
 
-    to_grade = [] if sweep.interrupted else list(copies.values())
-    regrading = Sweep(sweep.work, sweep.engine).run(to_grade, batch=1)
+    regrading = Sweep(sweep.work, sweep.engine).run(list(copies.values()), batch=1)
+    if regrading.interrupted:
+        raise KeyboardInterrupt
     # A row has a "message" only if the selected test has failed with the anonymous copy, too.
     results_that_fail_again = {row["student"]: row for row in regrading.tally.rows if "message" in row}
 
@@ -153,11 +158,11 @@ def _make_examples(sweep: Sweep, failures: list[list[Attempt]], submissions: Sub
     for rank, copy in copies.items():
         result = results_that_fail_again.get(copy["student"])
         if result is not None:
-            examples[rank] = _publish_example(copy, result, runs / str(rank))
+            examples[rank] = _publish_example(copy, result, runs / str(rank), outputs)
     return examples
 
 
-def _publish_example(copy: Row, result: Row, folder: Path) -> str:
+def _publish_example(copy: Row, result: Row, folder: Path, outputs: Outputs) -> str:
     """Write the code and the trace of an example into a folder, if it has a trace. Return the example's HTML.
 
     `copy` is the anonymous submission, with its main file as "text" and its other files as "beside". `result` is the
@@ -169,8 +174,8 @@ def _publish_example(copy: Row, result: Row, folder: Path) -> str:
         files = {**copy["beside"], "exercise.py": copy["text"], "run.trace": result["trace"]}
         with writing(folder):
             folder.mkdir(parents=True, exist_ok=True)
-            for name, text in files.items():
-                (folder / name).write_text(text, encoding="utf-8", errors="backslashreplace")
+        for name, text in files.items():
+            outputs.write_bytes(folder / name, text.encode(errors="backslashreplace"))
         play_command = command(folder / "run.trace", step=0)
         html += f"<p><code>{escape(play_command)}</code></p>"
     html += _folded(tr("The report"), rest_of_report)

@@ -6,15 +6,16 @@ Names and messages may come from students, so `one_line` keeps them from adding 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from consensus_lab.classroom.class_list import author
+from consensus_lab.classroom.gradebook import HeldBack
 from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.kernel.python_errors import followed
 from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.sweep.report import in_order, plain_names
+from consensus_lab.sweep.report import has_score, in_order, plain_names
 from consensus_lab.sweep.sweep import Sweep
 from consensus_lab.sweep.work import Row
 
@@ -26,11 +27,30 @@ OTHER_NAME = (
 )
 JUDGED_PART = "The rest of that work earns {score:g} points, which the CSV file has under raw_score."
 RENAME = "rename the file after its student's ID, or add the student to the list"
+HELD_BACK = "{student} already has the grade {grade}, so the new grade of {mark} is not uploaded"
+EXCUSED = (
+    "{student} is excused, so the grade of {mark} is not uploaded. To cancel that, name the student with --replace"
+)
+LATE = "handed in late, with no points deducted: {students}"
+LACKS_EXERCISES = "no points for {exercises}, which the file lacks, perhaps because its handout was older: {students}"
+LACKS_LESSONS = "no points for lesson {lessons}, which was not handed in: {students}"
+NO_RETURN_ADDRESS = (
+    "the zip file has no feedback for {student}, because the download has no name under which it would surely reach "
+    "only that student. To get the report, use --feedback with a folder"
+)
 
 
-def class_lines(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
+def class_lines(
+    sweep: Sweep, everyone: Submissions, held_back: Iterable[HeldBack] = (), without_feedback: Iterable[str] = ()
+) -> Iterator[str]:
+    """`held_back` has the marks that the upload leaves out, and `without_feedback` the students whom its zip does."""
     yield from _table(sweep.tally.rows, everyone)
     decisions = list(dict.fromkeys(_decisions(sweep, everyone)))
+    for held in held_back:
+        sentence = EXCUSED if held.is_excused else HELD_BACK
+        decisions.append(tr(sentence, student=held.student, grade=held.grade, mark=held.mark))
+    decisions += _late_or_incomplete(sweep.tally.rows, everyone)
+    decisions += [tr(NO_RETURN_ADDRESS, student=student) for student in without_feedback]
     if decisions:
         yield from ("", tr("To decide:"))
         yield from (f"  - {one_line(decision)}" for decision in decisions)
@@ -76,7 +96,7 @@ def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
     rows = sorted(sweep.tally.rows, key=lambda row: row["student"])
     yield from unmatched(rows, sweep.missing)
 
-    graded = {row["student"] for row in rows if row["lesson"] and row["status"] != "unjudged"}
+    graded = {row["student"] for row in rows if has_score(row)}
     scores = {row["student"]: row["score"] for row in rows}
     for failure in in_order(sweep.tally.failures):
         name = failure["item"]
@@ -95,6 +115,37 @@ def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
         yield from (warning for warning in row.get("warnings", ()) if not warning.startswith(own_files))
     for path in everyone.ignored:
         yield tr("not graded, no submission found in {path}", path=path)
+
+
+def _late_or_incomplete(rows: list[Row], everyone: Submissions) -> Iterator[str]:
+    """Name the students whose points count, but may need a second look. A whole class may share one line."""
+    late = []
+    by_exercises: dict[str, list[str]] = defaultdict(list)
+    by_lessons: dict[str, list[str]] = defaultdict(list)
+    for row in sorted(rows, key=lambda row: row["student"]):
+        if row.get("late"):
+            late.append(row["student"])
+        if "absent" in row:
+            by_exercises[tr(", ").join(row["absent"])].append(row["student"])
+        if "absent_lessons" in row:
+            by_lessons[tr(", ").join(row["absent_lessons"])].append(row["student"])
+
+    if late:
+        yield tr(LATE, students=_listed(late))
+    for exercises, students in by_exercises.items():
+        yield tr(LACKS_EXERCISES, exercises=exercises, students=_listed(students))
+    for lessons, students in by_lessons.items():
+        yield tr(LACKS_LESSONS, lessons=lessons, students=_listed(students))
+    # With --lesson, a student who has handed in only other lessons has no row.
+    with_row = {author(row["student"]) for row in rows}
+    others = [name for name, (_, files) in everyone.handed_in.items() if not files and author(name) not in with_row]
+    if others:
+        yield tr("not graded, because only other lessons were handed in: {students}", students=_listed(others))
+
+
+def _listed(rows: list[str]) -> str:
+    """The students of the rows with these names, each only once."""
+    return tr(", ").join(dict.fromkeys(shortened(author(name)) for name in rows))
 
 
 def _other_name_in(row: Row) -> str:

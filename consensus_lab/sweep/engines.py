@@ -18,6 +18,7 @@ from dataclasses import dataclass, field
 from itertools import chain, islice
 from typing import Protocol
 
+from consensus_lab.check.engine.select_engine import available_cores
 from consensus_lab.language.escaping import guard_streams
 from consensus_lab.net.platforms.processes import ctrl_c_held_back
 from consensus_lab.sweep.kinds import perform
@@ -53,7 +54,7 @@ class Serial:
 class Pool:
     """Checks the batches in several processes on this machine, by default one for each core."""
 
-    workers: int = field(default_factory=lambda: os.cpu_count() or 1)
+    workers: int = field(default_factory=available_cores)
 
     def __str__(self) -> str:
         return "1 process" if self.workers == 1 else f"{self.workers} processes"

@@ -12,22 +12,26 @@ import os
 import re
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from pathlib import Path
 
 from consensus_lab.classroom.class_list import author
+from consensus_lab.classroom.feedback_archive import feedback_archive
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.escaping import escaped, one_line, shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import recall
+from consensus_lab.sweep.outputs import Outputs
 from consensus_lab.sweep.work import Row
-from consensus_lab.whole_files import write_whole
 
 INDEX = ".consensus-lab-reports.json"
 """Has the checksum of each report in a folder, so that the next sweep can tell them from the teacher's own files."""
+REPLACED = "replaced/"
+"""In the index, this precedes the name of a report that was about to be replaced or removed."""
 SIGNS = {"pass": "✓", "unjudged": "?"}
 MOST_DETAILS = 40  # lines of one failure
 LONGEST_NAME = 40  # characters of a student's name in that of a file
@@ -93,31 +97,60 @@ def ungraded_report(submission: Row) -> str:
     return tr("{file} could not be graded. Ask your teacher why.", file=name)
 
 
-# -- the folder of reports ---------------------------------------------------------------------------------------------
+# -- the reports of a class --------------------------------------------------------------------------------------------
 
 
-def write_feedback(rows: list[Row], folder: Path) -> None:
+def write_feedback(rows: list[Row], folder: Path, outputs: Outputs) -> list[str]:
     """Write the report of each row, and note its file's name in the row as "feedback". Raises BadInput.
 
-    The reports of an earlier sweep are removed, since their points may be outdated. One that was edited stays.
+    The reports of an earlier sweep are removed, since their points may be outdated. Those that were edited stay, and
+    their names are returned.
     """
     with writing(folder):
         folder.mkdir(parents=True, exist_ok=True)
-        earlier = recall(folder / INDEX) or {}
-        for file in folder.glob("*.txt"):
-            if file.name in earlier and earlier[file.name] == _checksum_of(file):
-                file.unlink()
-        checksums = {}
-        for number, row in enumerate(sorted(rows, key=lambda row: row["student"]), start=1):
-            file = _unused_file(folder, number, _addressee(row))
-            write_whole(file, escaped("\n".join(_lines_for(row))) + "\n")
-            checksums[file.name] = _checksum_of(file)
-            row["feedback"] = file.name
-        write_whole(folder / INDEX, json.dumps(checksums))
+        outdated = _unedited_reports(folder)
+    reports = {}
+    for number, row in enumerate(sorted(rows, key=lambda row: row["student"]), start=1):
+        row["feedback"] = _unused_name(folder, number, _addressee(row), outdated)
+        reports[row["feedback"]] = _report_for(row).encode()
+
+    # The index comes first, and knows both the old and the new reports. So wherever the command is killed, the next
+    # one takes none of them for the teacher's.
+    index = {name: _checksum_of(report) for name, report in reports.items()}
+    index |= {REPLACED + name: checksum for name, checksum in outdated.items()}
+    outputs.write_text(folder / INDEX, json.dumps(index))
+    for name, report in reports.items():
+        outputs.write_bytes(folder / name, report)
+    for name in outdated.keys() - reports.keys():
+        outputs.remove(folder / name)
+    return sorted(file.name for file in folder.glob("[0-9][0-9][0-9]*.txt") if file.name not in outdated)
 
 
-def _checksum_of(file: Path) -> str:
-    return hashlib.sha256(file.read_bytes()).hexdigest()
+def write_feedback_archive(rows: list[Row], path: Path, addresses: Mapping[str, str], outputs: Outputs) -> None:
+    """Write one file with all reports of each uploader who has one of these `addresses`, and zip those files."""
+    reports: dict[str, list[str]] = defaultdict(list)
+    for row in sorted(rows, key=lambda row: row["student"]):
+        address = addresses.get(author(row["student"]))
+        if address:
+            row["feedback"] = address
+            reports[address].append(_report_for(row))
+    outputs.write_bytes(path, feedback_archive({address: "\n".join(texts) for address, texts in reports.items()}))
+
+
+def _unedited_reports(folder: Path) -> dict[str, str]:
+    """The checksum of each file in a folder that is still as a sweep has written it."""
+    index = recall(folder / INDEX) or {}
+    reports = {}
+    for file in folder.glob("*.txt"):
+        known = [index[key] for key in (file.name, REPLACED + file.name) if key in index]
+        checksum = _checksum_of(file.read_bytes()) if known else ""
+        if checksum in known:
+            reports[file.name] = checksum
+    return reports
+
+
+def _checksum_of(content: bytes) -> str:
+    return hashlib.sha256(content).hexdigest()
 
 
 def _addressee(row: Row) -> str:
@@ -127,14 +160,18 @@ def _addressee(row: Row) -> str:
     return " ".join(filter(None, (row.get(key) for key in ("id", "first_name", "last_name"))))
 
 
-def _unused_file(folder: Path, number: int, student: str) -> Path:
+def _unused_name(folder: Path, number: int, student: str, outdated: Mapping[str, str]) -> str:
     """The row's number decides the file. The student's letters and digits follow, only so that people can find it."""
     encoding = sys.getfilesystemencoding()
     spellable = student[:LONGEST_NAME].encode(encoding, "ignore").decode(encoding)
     stem = "-".join([f"{number:03}", *re.findall(r"\w+", spellable)])
-    while os.path.lexists(folder / f"{stem}.txt"):
+    while os.path.lexists(folder / f"{stem}.txt") and f"{stem}.txt" not in outdated:
         stem += "-new"
-    return folder / f"{stem}.txt"
+    return f"{stem}.txt"
+
+
+def _report_for(row: Row) -> str:
+    return escaped("\n".join(_lines_for(row))) + "\n"
 
 
 def _lines_for(row: Row) -> Iterator[str]:
@@ -142,6 +179,8 @@ def _lines_for(row: Row) -> Iterator[str]:
     if "undecided_for" in row:
         yield tr("This is one of your several submissions, so these points do not count yet.")
         yield row["timestamp"]  # It tells them apart.
+    if "held_back" in row:
+        yield tr("The gradebook may show another grade. That one counts, because these points have not replaced it.")
     if "units" in row and row["status"] == "unjudged":
         yield tr("You have no mark yet, because some of your work was not judged.")
     elif "units" in row:

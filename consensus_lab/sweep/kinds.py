@@ -33,7 +33,7 @@ from consensus_lab.check.walks import judge_with_walks
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.grading.exercise_checks import Refuted, script
 from consensus_lab.grading.grade import MEMORY, Credit, GraderFailed, grade
-from consensus_lab.grading.lessons import find_lesson, lesson_of
+from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of
 from consensus_lab.grading.reports import LENT, Report, suspicion
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast
@@ -331,15 +331,40 @@ def grade_submission(common: Row, submission: Row) -> Tally:
         counted_report = counted_report.strict() if common["strict"] else counted_report
         row.update(lesson=report.lesson, score=counted_report.score, max_score=counted_report.max_score)
         row["exercises"] = list(exercises_of(counted_report, report.absent))
+        row.update(_remarks_for_teacher(submission, workbook.lesson, report, is_assigned="assigned" in common))
         if selected_tests:
             row.update(example_in(report, workbook.traces))
-        if report.suspicious:
-            row["suspicious"] = suspicion(report)[0]  # a sentence on the signs of cheating
         if report.warnings:
             row["warnings"] = [_with_real_names(warning, answers_file, submission) for warning in report.warnings]
         row["status"] = counted_report.status
         row["report"] = lesson_report(workbook.lesson, counted_report)
         return _tally_of_student(row, _with_real_names(_first_error(counted_report), answers_file, submission))
+
+
+def _remarks_for_teacher(submission: Row, lesson: Lesson, report: Report, *, is_assigned: bool) -> Row:
+    """The exercises that count but are "absent" from the file, and a sentence on any "suspicious" signs of cheating."""
+    remarks: Row = {}
+    absent = []
+    for name, results in report.exercises.items():
+        is_counted = is_assigned or not results[0].extra
+        if is_counted and (name in report.absent or _is_only_mentioned(name, submission, lesson, report)):
+            absent.append(name)
+    if absent:
+        remarks["absent"] = absent
+    if report.suspicious:
+        remarks["suspicious"] = suspicion(report)[0]
+    return remarks
+
+
+def _is_only_mentioned(name: str, submission: Row, lesson: Lesson, report: Report) -> bool:
+    """Whether a file lacks an exercise that the grader doesn't call absent, because a comment, say, has its name."""
+    definition = re.compile(rf"\b(class|def) +{re.escape(name)}\b")
+    if lesson.is_project or not definition.search(lesson.read("exercise.py")):
+        return False
+    if any(result.earned or result.status == "unjudged" for result in report.exercises[name]):
+        return False
+    texts = [submission["text"], *submission.get("beside", {}).values()]
+    return not any(definition.search(text) for text in texts)
 
 
 @contextmanager

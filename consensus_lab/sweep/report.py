@@ -13,7 +13,7 @@ from consensus_lab.language.escaping import one_line, shortened, spreadsheet_cel
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.work import Row
+from consensus_lab.sweep.work import Row, Tally
 
 FORMAT = "consensus-lab-sweep"
 VERSION = 1
@@ -75,11 +75,36 @@ def summary(sweep: Sweep) -> str:
     tally = sweep.tally
     # The kind of work is a plural, such as "seeds".
     noun = sweep.work.kind.removesuffix("s") if tally.done == 1 else sweep.work.kind
-    counts = [f"{count:,} {tr(counter_name)}" for counter_name, count in sorted(tally.counters.items())]
+    if sweep.work.kind == "submissions":
+        counts = _counts_by_points(tally)
+    else:
+        counts = [f"{count:,} {tr(counter_name)}" for counter_name, count in sorted(tally.counters.items())]
     results = ", ".join(counts) or "nothing"
     batches = "1 batch" if sweep.batches == 1 else f"{sweep.batches:,} batches"
     effort = f"{batches} on {sweep.engine}, {sweep.seconds:.1f} s ({tally.seconds:.1f} s of work)"
     return f"{tally.done:,} {noun}: {results}; {effort}"
+
+
+def has_score(row: Row) -> bool:
+    """Whether a submission was graded, and its score is final."""
+    return bool(row["lesson"]) and row["status"] != "unjudged"
+
+
+def _counts_by_points(tally: Tally) -> list[str]:
+    """Sum a class up by its points. By its statuses, a student who has lost a single point would count as failed."""
+    graded = [row for row in tally.rows if has_score(row)]
+    with_points = [row for row in graded if row["score"] > 0]
+    full = len([row for row in with_points if row["score"] >= row["max_score"]])
+    some = len(with_points) - full
+    none = len(graded) - len(with_points)
+    ungraded = tally.done - len(graded)
+    counts = [
+        (full, tr("{count} with full points", count=full)),
+        (some, tr("{count} with some points", count=some)),
+        (none, tr("{count} with no points", count=none)),
+        (ungraded, tr("{count} not graded", count=ungraded)),
+    ]
+    return [words for count, words in counts if count]
 
 
 def _table_of_failures(failures: list[Row]) -> Iterator[str]:
@@ -160,7 +185,7 @@ def _csv_text(column_names: list[str], rows: list[Row]) -> str:
 
 
 def grade_row(result: Row) -> Row:
-    """Put a student's result into nbgrader's columns, and add a column for each exercise, or for each assigned unit.
+    """Put a student's result into nbgrader's columns, and add a column for each assigned unit and for each exercise.
 
     A cell stays empty if its value is unknown or not final.
     """
@@ -176,10 +201,10 @@ def grade_row(result: Row) -> Row:
         "score": "" if result["status"] == "unjudged" else result["score"],
         "max_score": result["max_score"],
     }
-    lesson_number = result["lesson"][:2]  # "03" for "03_paxos"
     for unit in result.get("units", ()):
         row[unit["unit"]] = "" if result["status"] == "unjudged" else unit["score"]
-    for exercise in () if "units" in result else result["exercises"]:
+    for exercise in result["exercises"]:
+        lesson_number = exercise.get("lesson", result["lesson"])[:2]  # "03" for "03_paxos"
         if exercise["status"] != "unjudged":
             row[f"{lesson_number}.{exercise['number']} {exercise['exercise']}"] = exercise["score"]
     row["files"] = result["file"]

@@ -90,7 +90,7 @@ def test_only_what_needs_a_later_release_is_not_judged_and_the_score_stays_empty
     book = with_slip(tmp_path / "submission", "from consensus_lab.kernel import Process as Sound, Slip")
     book.write(with_method(book.text, PING, THIRD, "def more(self):\n    return min(\n"))
     shown = invoke("sweep", "submissions", str(book.exercise), "--workers", "1", "--csv", "grades.csv")
-    (row,) = csv.DictReader(Path("grades.csv").read_text("utf-8").splitlines())
+    (row,) = csv.DictReader(Path("grades.csv").read_text("utf-8-sig").splitlines())
     assert (row["score"], row.get(f"00.2 {SECOND}", ""), row[f"00.3 {THIRD}"]) == ("", "", "0.0")
     assert f"The rest of that work earns {float(row['raw_score']):g} points" in shown.output
     kit = json.loads(results(tmp_path, PING.name))

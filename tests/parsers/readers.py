@@ -168,7 +168,7 @@ def read_class(data: bytes) -> None:
         assert all(student.name for student in read_class_list(Path(folder, "class.csv")))
         form = Gradebook.of(Path(folder, "class.csv"))
         graded = {"student": "ada", "lesson": "00_ping", "score": 1.0, "max_score": 3.0, "status": "fail"}
-        assert form.filled([graded | {"account": account} for account in form.cells])
+        assert form.filled([graded | {"account": account} for account in form.cells], "00_ping").text
 
 
 def read_slides(data: bytes) -> None:

@@ -11,7 +11,7 @@ from tests.remembered.damage import DAMAGE, ENCODINGS, damage, save_again
 
 
 def resumed() -> Result:
-    return invoke("sweep", "submissions", "ada.py", "--resume", "results", "--workers", "1", "--csv", "grades.csv")
+    return invoke("sweep", "submissions", "ada.py", "--resume", "results", "--workers", "1")
 
 
 @pytest.fixture
@@ -24,8 +24,8 @@ def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def is_graded_again_and_stored(file: Path) -> None:
     before = file.read_bytes()
-    assert resumed().output.startswith("1 submission: 1 error; 1 batch")
-    assert resumed().output.startswith("1 submission: 1 error; 0 batches")
+    assert resumed().output.startswith("1 submission: 1 not graded; 1 batch")
+    assert resumed().output.startswith("1 submission: 1 not graded; 0 batches")
     assert file.read_bytes().startswith(before)
 
 

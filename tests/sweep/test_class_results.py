@@ -102,7 +102,7 @@ def test_a_class_gets_points_by_exercise_and_a_nameless_run_of_its_mistake():
     shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, *outputs).output
     assert "no result for =cmd" in shown
     assert "nobody (3) does not match exactly one student" in shown
-    ada, _, _, missing = csv.DictReader(Path("g.csv").read_text().splitlines())
+    ada, _, _, missing = csv.DictReader(Path("g.csv").read_text("utf-8-sig").splitlines())
     assert (ada["student_id"], ada["last_name"], missing["last_name"], missing["score"]) == (
         "A1", "Lovelace", "'=cmd", ""
     )  # fmt: skip
@@ -142,7 +142,7 @@ def test_two_lessons_give_two_marks_but_two_versions_are_left_to_the_teacher():
     files = {"ada_1_100_a.py": ping, "ada_1_101_b.py": commit, "bob_2_200_a.py": ping, "bob_2_201_b.py": ping + "s"}
     Path("list.csv").write_text("Student,ID,SIS User ID\nAda,1,A1\nBob,2,B2\n")
     shown = sweep("submissions", download(files), "--class", "list.csv", "--workers", 1, "--csv", "g.csv").output
-    rows = csv.DictReader(Path("g.csv").read_text().splitlines())
+    rows = csv.DictReader(Path("g.csv").read_text("utf-8-sig").splitlines())
     assert [(row["student_id"], row["assignment"][:2]) for row in rows] == [
         ("A1", "00"), ("A1", "01"), ("bob (2) / 1", "00"), ("bob (2) / 2", "00"), ("B2", "")
     ]  # fmt: skip

@@ -147,9 +147,9 @@ def test_moodle_gets_its_own_headings_and_no_mark_above_the_maximum():
     names = [f"{who}_assignsubmission_file/exercise.py" for who in ("Team Blue_2", "Team Red_7")]
     (blue, red), lines = matched(WORKSHEET, *names)
     assert lines == ["no result for Dee Fenn"]
-    text, _ = Gradebook.of(Path("class.csv")).filled([blue | {"score": 10.0}, red])
+    text = Gradebook.of(Path("class.csv")).filled([blue | {"score": 10.0}, red], PING.name, replaceable={"8"}).text
     assert [(row[0], row[3]) for row in csv.reader(text.splitlines())] == [
-        ("Identifier", "Grade"), ("Participant 8", "16.67"), ("Participant 7", "50.00"), ("Participant 9", "16.67")
+        ("Identifier", "Grade"), ("Participant 7", "50.00"), ("Participant 8", "16.67"), ("Participant 9", "16.67")
     ]  # fmt: skip
     assert "Last modified (grade)" in text
     assert "Monday, 2 March 2026, 9:15 AM" in text, "by it Moodle notices a mark that was given meanwhile"
@@ -165,16 +165,9 @@ def test_canvas_gets_only_final_marks_of_one_lesson():
     names = ("müllerjosé_7_100_a.py", "o_neilraypat_8_101_a.py", "李娜_9_102_a.py")
     (jose, pat, na), _ = matched(GRADEBOOK, *names)
     rows = [jose, pat | {"lesson": "03_paxos"}, na | {"status": "unjudged"}]
-    text, lines = Gradebook.of(Path("class.csv"), "Ping").filled(rows)
+    text, lines, _ = Gradebook.of(Path("class.csv"), "Ping").filled(rows, PING.name)
     assert text == 'Student,ID,Section,Ping (51)\n"Müller, José",7,A,333.33\n'
     assert lines[-1] == "no grade to upload for o_neilraypat (8)"
-
-
-def test_a_mark_does_not_replace_canvas_excuse():
-    rows, _ = matched(GRADEBOOK.replace("8,po,A,,", "8,po,A,EX,"), "müllerjosé_7_100_a.py", "o_neilraypat_8_101_a.py")
-    text, lines = Gradebook.of(Path("class.csv"), "Ping").filled(rows)
-    assert ("Pat" in text, lines[-1]) == (False, "no grade to upload for o_neilraypat (8)")
-    assert "Pat" in Gradebook.of(Path("class.csv"), "Paxos").filled(rows)[0]
 
 
 @pytest.mark.parametrize(
@@ -193,9 +186,9 @@ def test_a_list_that_is_no_form_is_refused_before_any_grading(text, says):
 @pytest.mark.long
 def test_a_groups_mark_goes_from_the_download_to_both_files():
     path = download({"Team Red_7_assignsubmission_file/exercise.py": PING.read("solution.py")})
-    files = ("--class", listed(WORKSHEET), "--gradebook", "up.csv", "--csv", "g.csv")
+    files = ("--class", listed(WORKSHEET), "--gradebook", "up.csv", "--csv", "g.csv", "--replace", "all")
     assert "no result for Cy Tarn" in sweep("submissions", path, *files, "--workers", 1).output
-    upload, grades = (csv.DictReader(Path(name).read_text("utf-8").splitlines()) for name in ("up.csv", "g.csv"))
+    upload, grades = (csv.DictReader(Path(name).read_text("utf-8-sig").splitlines()) for name in ("up.csv", "g.csv"))
     assert {row["Identifier"]: row["Grade"] for row in upload} == {"Participant 8": "50.00", "Participant 9": "50.00"}
     assert [row["student_id"] for row in grades if row["score"]] == ["Ada (Addie) Quill", "李娜"]
 

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.sweep import kinds
-from consensus_lab.sweep.engines import Serial
 from consensus_lab.sweep.feedback import write_feedback
+from consensus_lab.sweep.outputs import written_together
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_ownership import PING, single
@@ -25,6 +25,11 @@ def test_secret_pass(exercise):
 TELLS_PATHS = (
     "\nimport os, consensus_lab\nraise ValueError(os.__file__, consensus_lab.__file__, __file__, os.getcwd())\n"
 )
+
+
+def write_reports(rows):
+    with written_together() as outputs:
+        return write_feedback(rows, Path("out"), outputs)
 
 
 def reports():
@@ -46,7 +51,7 @@ def test_a_report_has_the_failure_but_no_hidden_test_and_no_path(tmp_path, monke
     assert shown.count("counts for Ada, but its pack has the name of another student, Bob") == 1
     assert "counts for Bob, Di" in shown
 
-    rows = {row["last_name"]: row for row in csv.DictReader(Path("g.csv").read_text().splitlines())}
+    rows = {row["last_name"]: row for row in csv.DictReader(Path("g.csv").read_text("utf-8-sig").splitlines())}
     assert list(rows["Ada"])[-4:] == ["files", "late", "name_in_pack", "feedback"]
     written = reports()
     texts = {name: written[row["feedback"]] for name, row in rows.items()}
@@ -70,28 +75,35 @@ def test_other_processes_write_the_reports_in_the_teachers_language():
     assert ("分" in report, "points" in report) == (True, False)
 
 
-@pytest.mark.parametrize("files", [[], ["--csv", "g.csv"], ["--feedback", "out"]])
-def test_ctrl_c_says_that_the_written_files_are_incomplete(files, monkeypatch):
-    def interrupt(engine, work, batches):
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(Serial, "map_batches", interrupt)
-    Path("ada.py").write_text(PING, "utf-8")
-    shown = sweep("submissions", "ada.py", "--workers", 1, *files)
-    assert shown.exit_code == 3
-    assert ("so the files that were just written are incomplete" in shown.stderr) == bool(files)
-
-
 def test_no_name_leads_out_of_the_folder_or_onto_another_report(tmp_path):
     names = ["../../x", "/etc/x", "C:\\x", "CON", "..", "", "ada", "Ada", "a\0\n\x1b[2J", "李" * 300]
     rows = [{"student": name, "report": f"report {number}"} for number, name in enumerate(names)]
-    write_feedback(rows, Path("out"))
+    write_reports(rows)
     assert {file.parent.name for file in tmp_path.rglob("*.txt")} == {"out"}
     assert [reports()[row["feedback"]].splitlines()[-1] for row in rows] == [row["report"] for row in rows]
 
 
 def test_the_next_sweep_removes_outdated_reports_but_not_the_teachers_words():
-    write_feedback([{"student": name, "report": "old"} for name in ("Ada", "Bob")], Path("out"))
+    write_reports([{"student": name, "report": "old"} for name in ("Ada", "Bob")])
     Path("out/001-Ada.txt").write_text("Well done")
-    write_feedback([{"student": "Ada", "report": "new"}], Path("out"))
+    assert write_reports([{"student": "Ada", "report": "new"}]) == ["001-Ada.txt"]
     assert reports() == {"001-Ada.txt": "Well done", "001-Ada-new.txt": "Ada\n\nnew\n"}
+
+
+@pytest.mark.parametrize("renames", range(4))
+def test_no_outdated_report_survives_a_sweep_that_was_killed_while_it_wrote(renames, monkeypatch):
+    write_reports([{"student": name, "report": "first"} for name in ("Ada", "Bob", "Cy")])
+    allowed = iter(range(renames))
+    rename = Path.replace
+
+    def rename_until_killed(draft, target):
+        if next(allowed, None) is None:
+            raise SystemExit
+        rename(draft, target)
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "replace", rename_until_killed)
+        with pytest.raises(SystemExit):
+            write_reports([{"student": name, "report": "second"} for name in ("Ada", "Al", "Bob")])
+    write_reports([{"student": name, "report": "third"} for name in ("Ada", "Bob")])
+    assert reports() == {"001-Ada.txt": "Ada\n\nthird\n", "002-Bob.txt": "Bob\n\nthird\n"}

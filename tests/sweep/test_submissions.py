@@ -63,8 +63,8 @@ def test_a_class_is_graded_into_the_columns_of_nbgrader(tmp_path: Path) -> None:
     grades = tmp_path / "grades.csv"
     shown = sweep("submissions", tmp_path / "class", "--csv", grades, "--workers", 2)
     assert shown.exit_code == 1
-    assert "3 submissions: 2 error, 1 fail;" in shown.output
-    rows = list(csv.DictReader(grades.read_text().splitlines()))
+    assert "3 submissions: 2 with no points, 1 not graded;" in shown.output
+    rows = list(csv.DictReader(grades.read_text("utf-8-sig").splitlines()))
     assert tuple(rows[0])[: len(NBGRADER)] == NBGRADER
     assert [row["student_id"] for row in rows] == ["ada", "bob", "cem"]
     assert [row["score"] for row in rows] == ["0.0", "0.0", "0.0"]
@@ -93,17 +93,23 @@ def test_a_class_that_was_stopped_is_graded_on_from_there(tmp_path: Path) -> Non
     hand_in(tmp_path / "class" / "ada.py", "x = 1\n")
     hand_in(tmp_path / "class" / "bob.py", "y = 1\n")
     first = sweep("submissions", tmp_path / "class", "--resume", kept, "--workers", 1)
-    assert first.output.startswith("2 submissions: 2 error; 2 batches")
+    assert first.output.startswith("2 submissions: 2 not graded; 2 batches")
     kept.write_text(kept.read_text() + '{"key": "cut of')
     hand_in(tmp_path / "class" / "bob.py", "y = 2\n")
     hand_in(tmp_path / "class" / "cem.py", "z = 1\n")
     grades = tmp_path / "grades.csv"
     again = sweep("submissions", tmp_path / "class", "--resume", kept, "--workers", 1, "--csv", grades)
-    assert again.output.startswith("3 submissions: 3 error; 2 batches")
-    assert [row["student_id"] for row in csv.DictReader(grades.read_text().splitlines())] == ["ada", "bob", "cem"]
-    assert sweep("submissions", tmp_path / "class", "--resume", kept).output.startswith("3 submissions: 3 error; 0 bat")
+    assert again.output.startswith("3 submissions: 3 not graded; 2 batches")
+    assert [row["student_id"] for row in csv.DictReader(grades.read_text("utf-8-sig").splitlines())] == [
+        "ada",
+        "bob",
+        "cem",
+    ]
+    assert sweep("submissions", tmp_path / "class", "--resume", kept).output.startswith(
+        "3 submissions: 3 not graded; 0 bat"
+    )
     other = sweep("submissions", tmp_path / "class", "--resume", kept, "--workers", 1, "--lenient")
-    assert other.output.startswith("3 submissions: 3 error; 3 batches"), "graded in another way"
+    assert other.output.startswith("3 submissions: 3 not graded; 3 batches"), "graded in another way"
 
 
 def test_a_result_that_another_release_has_stored_is_not_reused(tmp_path: Path) -> None:

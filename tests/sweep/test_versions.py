@@ -42,6 +42,6 @@ def test_a_late_submission_is_marked_and_keeps_its_points():
     download({"müllerjosé_LATE_7_9001_exercise.py": BLANK, "李娜_9_9002_exercise.py": BLANK})
     told = sweep("submissions", "all.zip", "--class", listed(GRADEBOOK), "--csv", "out.csv", "--workers", 1).output
     assert [line.split()[0] for line in told.splitlines() if "(late, " in line] == ["müllerjosé"]
-    rows = list(csv.DictReader(Path("out.csv").read_text(encoding="utf-8").splitlines()))
+    rows = list(csv.DictReader(Path("out.csv").read_text("utf-8-sig").splitlines()))
     assert [(row["late"], row["late_submission_penalty"]) for row in rows[:2]] == [("yes", "0.0"), ("", "0.0")]
     assert list(rows[0])[-1] == "late"

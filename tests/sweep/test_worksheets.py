@@ -83,7 +83,8 @@ def uploaded(path, submissions=("Ada Quill (7)", "Cy Tarn (8)"), encoding=""):
     result = {"lesson": "00_ping", "score": 4.5, "max_score": 9.0, "status": "fail"}
     rows = [result | {"student": name} for name in submissions]
     identify(rows, read_class_list(path, encoding=encoding))
-    text, lines = Gradebook.of(path, encoding=encoding).filled(rows)
+    form = Gradebook.of(path, encoding=encoding)
+    text, lines, _ = form.filled(rows, "00_ping", replaceable=form.grades)
     return list(csv.reader(io.StringIO(text))), lines
 
 
@@ -158,7 +159,7 @@ def test_the_email_address_and_the_group_are_found_without_their_headings():
     path = saved(columns_of("invented", "identity", "deadlines", "group"))
     assert read_class_list(path)[0].email == "s7@example.org"
     rows, _ = uploaded(path, ["Blue (7)"])
-    assert [row[1] for row in rows[1:]] == ["Dee Fenn", "李娜"]
+    assert [row[1] for row in rows[1:]] == ["李娜", "Dee Fenn"]
 
 
 def test_a_marker_is_not_taken_for_a_group():
@@ -180,13 +181,32 @@ def test_a_worksheet_keeps_the_problem_sheets_of_earlier_releases():
     assert Path("out/sheets/ada-quill.md").exists()
 
 
-@pytest.mark.parametrize(
-    ("row", "grade", "is_warned"), [("", "4.50", True), ("Points Possible,,,50\n", "25.00", False)]
-)
-def test_grades_that_cannot_be_scaled_for_canvas_get_a_warning(row, grade, is_warned):
+@pytest.mark.parametrize("row", ["", "Points Possible,,,\n", "Points Possible,,,0.00\n"])
+def test_a_gradebook_of_canvas_without_a_maximum_is_refused(row):
     Path("canvas.csv").write_text(f'Student,ID,Section,Ping (51)\n{row}"Quill, Ada",7,A,\n', encoding="utf-8")
-    rows, lines = uploaded(Path("canvas.csv"), ["quillada (7)"])
-    assert (rows[1][-1], lines[1].startswith("warning: they are not scaled")) == (grade, is_warned)
+    with pytest.raises(BadInput, match="cannot be scaled"):
+        Gradebook.of(Path("canvas.csv"))
+
+
+@pytest.mark.parametrize("language", ["en", "zh_cn", "zh_tw"])
+@pytest.mark.parametrize(
+    ("status", "is_late"),
+    [
+        ("Submitted for grading - 2 days 3 hours late", True),
+        ("Submitted for grading - 5 secs late - Graded", True),
+        ("已提交请评分 - 迟2 天 3 小时 - 已评分", True),
+        ("已经提交等待评分 - 1 小时之后", True),
+        ("已繳交，等待評分中 - 過期3 分鐘", True),
+        ("Submitted for grading - Graded - follow-up submission received", False),
+        (f"Submitted for grading - Extension granted until: {ENGLISH_DATE}", False),
+        ("已提交请评分 - 延期到：2026年03月2日 星期一 09:15", False),
+    ],
+)
+def test_the_status_says_who_was_late(language, status, is_late):
+    columns = columns_of(language, "group")
+    columns["status"][1] = status
+    columns["group"][1] = "Team - 2"
+    assert read_class_list(saved(columns))[0].is_late == is_late
 
 
 def test_a_spreadsheet_may_have_reformatted_the_gradebook_of_canvas():

@@ -157,7 +157,7 @@ def test_students_names_stay_text_in_the_reports_of_a_class() -> None:
     shown = output_of("sweep submissions class --workers 1 --csv out.csv --json out.json", "", "", (1,))
     assert not ACTS.search(shown)
     assert r"ada\x0a  bob" in shown
-    with open("out.csv", encoding="utf-8", newline="") as file:
+    with open("out.csv", encoding="utf-8-sig", newline="") as file:
         rows = list(csv.DictReader(file))
     assert [row["student_id"] for row in rows[:5]] == ["-5", "'=cmd|x", "'@x", "ada\n  bob", r"caf\udce9"]
     assert {row["score"] for row in rows} == {"0.0"}

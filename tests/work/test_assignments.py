@@ -105,7 +105,7 @@ def test_a_class_gets_one_row_for_each_student_and_a_total_for_its_gradebook():
     shown = invoke(*command)
     assert shown.exit_code == 1
     assert "it is not a complete zip file" in shown.output
-    rows = list(csv.DictReader(Path("all.csv").read_text("utf-8").splitlines()))
+    rows = list(csv.DictReader(Path("all.csv").read_text("utf-8-sig").splitlines()))
     assert [(row["student_id"], row["tree"], row["sessions"], row["score"], row["max_score"]) for row in rows[:6]] == [
         ("jm", "2.0", "2.0", "4.0", "4.0"),
         ("po", "2.0", "0.0", "2.0", "4.0"),

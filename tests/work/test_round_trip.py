@@ -65,7 +65,7 @@ def test_the_teachers_points_are_those_that_the_student_has_seen(first_seed, amo
 
         own = json.loads(invoke("grade", str(home / "own"), "--unit", units, "--json", "-").stdout)
         invoke("sweep", "submissions", str(home / "class"), "--unit", units, "--workers", "1", "--csv", "grades.csv")
-        (row,) = csv.DictReader(Path("grades.csv").read_text("utf-8").splitlines())
+        (row,) = csv.DictReader(Path("grades.csv").read_text("utf-8-sig").splitlines())
         assert (float(row["score"]), float(row["max_score"])) == (own["score"], own["max_score"]), seed
         assert [float(row[unit["unit"]]) for unit in own["units"]] == [unit["score"] for unit in own["units"]], seed
         failed = {(test["id"].partition("/")[0], test["exercise"]) for test in own["tests"] if test["status"] != "pass"}

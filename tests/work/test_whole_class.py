@@ -114,7 +114,7 @@ def check_class(folder, handed_in):
     """Each row is compared with its own files alone, so no file of someone else can have changed its points."""
     options = ["--unit", ",".join(UNITS), "--workers", "1", "--class", "list.csv", "--csv", "grades.csv"]
     summary = invoke("sweep", "submissions", str(folder), *options).output
-    rows = [row for row in csv.DictReader(Path("grades.csv").read_text("utf-8").splitlines()) if row["score"]]
+    rows = [row for row in csv.DictReader(Path("grades.csv").read_text("utf-8-sig").splitlines()) if row["score"]]
     given = [float(row[unit]) for row in rows for unit in UNITS if float(row[unit])]
     assert sorted(given) == sorted(points for each in handed_in for points in each.points.values()), summary
     for row in rows:

@@ -1,0 +1,106 @@
+"""What ``sweep submissions`` settles with the teacher before it grades a class, and the commands that it suggests."""
+
+from __future__ import annotations
+
+import os
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+import click
+
+from consensus_lab.classroom.class_list import Student
+from consensus_lab.classroom.feedback_archive import is_feedback_archive, return_addresses
+from consensus_lab.classroom.gradebook import Upload, typed_name
+from consensus_lab.classroom.submissions import Submissions
+from consensus_lab.cli import was_given
+from consensus_lab.cli.arguments import refuse_unwritable
+from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.workbook import writing
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.command_lines import shell_line
+from consensus_lab.language.escaping import one_line
+from consensus_lab.language.sentences import tr
+from consensus_lab.sweep.assigned import Choice, choices_among
+
+SEVERAL_LESSONS = (
+    "The submissions have several lessons, but the gradebook takes one grade for each student. Nothing was graded. "
+    "To say what counts, run one of these commands:"
+)
+HOW_TO_REPLACE = "To replace those grades, run this command. Leave out each student whose grade should stay:"
+NO_DOWNLOAD = (
+    "--feedback {path} needs the download of an assignment from Moodle or Canvas, with its file names unchanged. For "
+    "other submissions, name a folder, as in --feedback feedback"
+)
+NOT_OUR_ARCHIVE = "{path} exists, and is not feedback as this command has written it. Choose another name"
+
+
+def lesson_that_counts(everyone: Submissions, *, has_hidden_tests: bool) -> str:
+    """The one lesson of the submissions. If there are several, print the teacher's choices, and exit."""
+    lessons = everyone.lessons
+    if len(lessons) < 2:
+        return lessons[0] if lessons else ""
+    click.echo(tr(SEVERAL_LESSONS), err=True)
+    for choice in choices_among(lessons):
+        if choice.is_whole_lesson or not has_hidden_tests:  # Hidden tests belong to a whole lesson.
+            click.echo(f"\n  {_title_of(choice, has_hidden_tests)}", err=True)
+            click.echo(f"    {_same_command_with(choice.options)}", err=True)
+    sys.exit(ExitCode.BAD_INPUT)
+
+
+def _title_of(choice: Choice, has_hidden_tests: bool) -> str:
+    words = {"name": choice.name, "points": choice.points}
+    if not choice.is_whole_lesson:
+        return tr("The main steps of {name}, with {points:g} points:", **words)
+    if has_hidden_tests:
+        return tr("The whole lesson {name}, with {points:g} points and those of the hidden tests:", **words)
+    return tr("The whole lesson {name}, with {points:g} points:", **words)
+
+
+def show_how_to_replace(upload: Upload, students: Sequence[Student]) -> None:
+    """Print the command that uploads the marks which were held back. It cancels no excuse."""
+    accounts = {held.account for held in upload.held_back if not held.is_excused}
+    options = []
+    for student in students:
+        if student.account in accounts:
+            options += ["--replace", typed_name(student, students)]
+    if options:
+        click.echo(f"\n{tr(HOW_TO_REPLACE)}\n  {_same_command_with(options)}")
+
+
+def _same_command_with(options: Sequence[str]) -> str:
+    """The command that the user has typed, with these options added."""
+    context = click.get_current_context()
+    arguments: list[object] = []
+    typed_options: list[object] = []
+    for parameter in context.command.params:
+        if not parameter.name or not was_given(parameter.name) or parameter.name not in context.params:
+            continue
+        value = context.params[parameter.name]
+        if not isinstance(parameter, click.Option):
+            arguments += value
+        elif parameter.is_flag:
+            typed_options.append(parameter.opts[0] if value else parameter.secondary_opts[0])
+        else:
+            for each in value if parameter.multiple else [value]:
+                typed_options += [parameter.opts[0], each]
+    return one_line(shell_line(["consensus-lab", "sweep", "submissions", *arguments, *typed_options, *options]))
+
+
+def is_archive(feedback: Path) -> bool:
+    """Whether --feedback names a zip file, and not a folder."""
+    return feedback.suffix.lower() == ".zip" and not feedback.is_dir()
+
+
+def prepare_feedback(feedback: Path, everyone: Submissions, students: Sequence[Student]) -> None:
+    """Raise BadInput if the reports could not be written, so that the teacher knows before the class is graded."""
+    if not is_archive(feedback):
+        with writing(feedback):
+            feedback.mkdir(parents=True, exist_ok=True)
+        return
+    uploaders = {submission.student for submission, _ in everyone.handed_in.values()}
+    if uploaders.isdisjoint(return_addresses(everyone.uploads, students)):
+        raise BadInput(tr(NO_DOWNLOAD, path=feedback))
+    if os.path.lexists(feedback) and not is_feedback_archive(feedback):
+        raise BadInput(tr(NOT_OUR_ARCHIVE, path=feedback))
+    refuse_unwritable(feedback)
