@@ -63,7 +63,7 @@ def copied(lesson: Lesson, submission: Path, folder: Path) -> Workbook:
 
 def without_tests(output: str) -> str:
     """The text of a results.json that gives no points and shows only this message."""
-    return json.dumps({"score": 0.0, "output": output, "tests": []}) + "\n"
+    return json.dumps({"score": 0.0, "output": output, "output_format": "text", "tests": []}) + "\n"
 
 
 def results(home: Path, assigned: str | Assignment, so_far: Callable[[str], None] = lambda text: None) -> str:
