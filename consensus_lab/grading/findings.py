@@ -50,6 +50,10 @@ IT = re.compile("its? |它")
 """The pronoun by which the sentence of a failed check refers to the student's rule, in English or Chinese."""
 OPENING = re.compile("(?:the|an?|your?|after|afterwards|when|as) ")
 """The words that are capitalized at the start of a message. Any other word may be the name of a node, such as s1."""
+PYTEST_OPERAND = re.compile(r"^ \+  (where|and) +")
+PYTEST_DETAIL = re.compile(r" \+ {3,}(where|and) | +Use -v to get more diff$")
+OBJECT = re.compile(r"<(?:function )?(?:[\w.]+\.)?(\w+)(?: object)? at 0x[0-9a-fA-F]+>")
+"""Matches Python's default text for an object or a function, whose address would differ from run to run."""
 PROBE = "__lesson_check__"
 """The command `lesson check` defines a variable of this name in the unsolved exercise.py.
 
@@ -292,8 +296,19 @@ def headline(error: BaseException) -> str:
     """The message of a failed check. Any other error is also introduced by its type."""
     import pytest  # It is slow to import, and only callers that already run it come here.
 
+    if type(error) is AssertionError:
+        return _of_plain_assert(str(error)) or tr("An assert has failed.")
     is_check = isinstance(error, AssertionError | pytest.fail.Exception)
     return str(error) if is_check else f"{type(error).__name__}: {error}"
+
+
+def _of_plain_assert(message: str) -> str:
+    """Keep what pytest says of an `assert` and of its operands, but not how it has found each object on the way."""
+    lines = []
+    for line in message.split("\n"):
+        if not PYTEST_DETAIL.match(line):
+            lines.append(PYTEST_OPERAND.sub(r"  \1 ", OBJECT.sub(r"\1", line)))
+    return "\n".join(lines)
 
 
 def failure_of(error: BaseException) -> Failure:
@@ -345,7 +360,7 @@ def unwritten(error: BaseException) -> Failure:
 
 def not_written(error: NotImplementedError, case: object) -> NotWritten:
     """The failure for a rule that is not written yet, with the case on which it was called."""
-    return NotWritten(unwritten(error)._replace(case=f"{tr(ASKED)} {case}"))
+    return NotWritten(unwritten(error)._replace(case=f"{tr(ASKED)} {case}" if case else ""))
 
 
 def trail(steps: tuple[WorldStep, ...], given: int = 0) -> Iterator[str]:

@@ -137,6 +137,8 @@ def as_shipped(lesson: Lesson, start: Start = started) -> Iterator[Problem]:
     for error in report.errors:
         yield Problem(exercise="", what=f"exercise.py cannot be loaded: {error}")
     for exercise in lesson.exercises:
+        if not report.exercises.get(exercise.name) and not report.left_out:
+            yield Problem(exercise.name, f"no test of Test{exercise.name} counts, because none has the mark @points")
         for result in report.exercises.get(exercise.name, ()):
             if result.status == "pass":
                 yield Problem(

@@ -452,9 +452,16 @@ class SingleNode:
         if message is None:
             return tr("Your node did not force {what} to disk.", what=what)
         outputs = [output for output in self.turn.left if output.message == message]
-        if min(outputs, key=lambda output: len(output.disk)).is_decision:
+        earliest = min(outputs, key=lambda output: len(output.disk))
+        if earliest.is_decision:
             return tr("Your node decided {value} before it had {what} on disk.", value=short(message), what=what)
-        return tr("Your node sent {kind} before it had {what} on disk.", kind=type(message).__name__, what=what)
+        kind = type(message).__name__
+        if not self.turn.written and len(earliest.disk) == len(self.journal):
+            return tr("Your node sent {kind} without writing {what} to disk at all.", kind=kind, what=what)
+        if self.turn.written and not self.turn.forced:
+            sentence = "Your node appended a record without forcing it, and sent {kind} before it had {what} on disk."
+            return tr(sentence, kind=kind, what=what)
+        return tr("Your node sent {kind} before it had {what} on disk.", kind=kind, what=what)
 
     def must_restore(self, values: Mapping[str, Any], what: str, why: str, *, before: Any = None) -> None:
         """Fail unless a crash keeps these values of fields: when the message `before` leaves, or else after the step.

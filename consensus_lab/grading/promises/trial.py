@@ -261,7 +261,8 @@ class Trial:
             student_files = files_of(vars(self.kind).values())
             reason = it_raised(cause, student_files)
         headline = plain_reason(reason, self.rule)
-        case_line = failing(self.rule, self._describe_case())
+        case = self._describe_case()
+        case_line = failing(self.rule, case) if case else ""
 
         failure = Failure.of(headline)._replace(
             has_raised=not isinstance(cause, Broken),
@@ -292,7 +293,10 @@ class Trial:
             when = ""
         if case and when:
             return tr("{case}, {steps}", case=case, steps=when)
-        return case or when or tr("before the first step")
+        if case or when:
+            return case or when
+        has_node = self._story is not None  # A test without a node has no steps at all.
+        return tr("before the first step") if has_node else ""
 
     def _is_long(self) -> bool:
         """Whether the steps are too many or too long for one sentence."""

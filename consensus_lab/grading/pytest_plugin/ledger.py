@@ -12,7 +12,7 @@ import pytest
 
 from consensus_lab.grading.admission import Remedies
 from consensus_lab.grading.credit.signed_log import Orders
-from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, is_unsafe
+from consensus_lab.grading.findings import NotJudged, NotWritten, Refuted, is_unsafe, unwritten
 from consensus_lab.grading.judged import notes
 from consensus_lab.grading.leftover_raise import explain_leftover_raise
 from consensus_lab.grading.predictions import Prediction
@@ -26,6 +26,7 @@ from consensus_lab.grading.schedules import Adversary
 from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.time_limit import processor_time, rule_limit
+from consensus_lab.sim import RuleFailed
 
 LIMIT = 20.0  # seconds of CPU time for one test, unless its mark says otherwise; a right answer needs about one second
 STAGE_LIMIT = 120.0  # the same for a project's tests, which normally end much earlier, after a fixed number of events
@@ -81,7 +82,8 @@ class Ledger:
         time_limits = rule_limit(endless_classes, in_all=seconds, roles=timed_classes, ticked=self.on_progress)
         with _giving(remedies, item), guarding(guarded_module, seconds), time_limits:
             try:
-                return (yield)
+                with _asking():
+                    return (yield)
             except Refuted as error:
                 if submission is not None:
                     self._explain(error, submission, exercise_of(item))
@@ -120,6 +122,20 @@ class Ledger:
         partial_credit = properties.get("earned")
         if partial_credit is not None:
             self.earned[report.nodeid] = min(max(0.0, float(partial_credit)), points)
+
+
+@contextmanager
+def _asking() -> Iterator[None]:
+    """A test with a plain `assert` calls a rule itself, and must show its question as our own checks do."""
+    __tracebackhide__ = True
+    try:
+        yield
+    except NotImplementedError as error:
+        raise NotWritten(unwritten(error)) from None
+    except RuleFailed as error:
+        if isinstance(error.__cause__, NotImplementedError):
+            raise NotWritten(unwritten(error.__cause__)) from None
+        raise
 
 
 @contextmanager

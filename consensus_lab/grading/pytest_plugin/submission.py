@@ -65,6 +65,10 @@ class Submission:
     module: ModuleType
     orders: Orders = field(default_factory=Orders)
 
+    def __repr__(self) -> str:
+        """A failed `assert` shows this, so it is the name by which tests know the file."""
+        return "exercise"
+
     def __getattr__(self, name: str) -> Any:
         value = getattr(self.module, name, None)
         if isinstance(value, type | FunctionType):
