@@ -21,6 +21,7 @@ from functools import cache
 from importlib.util import find_spec
 from pathlib import Path
 
+from consensus_lab import __version__
 from consensus_lab.language.command_lines import shell_line, shell_program
 
 # These are the two groups of entry points.
@@ -53,6 +54,15 @@ def file_of(place: str) -> str:
     if spec is None or spec.origin is None:
         return ""
     return spec.origin
+
+
+HANDOUT_VERSION = Path(__file__).with_name("handout_version.txt")
+"""Only a package that a teacher has built for her students has this file."""
+
+
+def package_version() -> str:
+    """Return the version that pip knows this package by. A teacher's package adds a part to that of the release."""
+    return HANDOUT_VERSION.read_text("utf-8") if HANDOUT_VERSION.is_file() else __version__
 
 
 def subject_folders() -> dict[str, Path]:

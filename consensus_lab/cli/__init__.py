@@ -28,9 +28,8 @@ import click
 import click.utils
 from click import unstyle
 
-from consensus_lab import __version__
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.installation import python_command
+from consensus_lab.installation import package_version, python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose, languages, temporary_choice
 from consensus_lab.language.escaping import guard_streams
@@ -378,7 +377,7 @@ MAIN_EXAMPLES = examples_section("play", "run two-phase-commit/commits", "learn 
     context_settings={"help_option_names": ["-h", "--help"]},
     epilog=MAIN_EXAMPLES + "\n\n" + help_section("Exit codes", *EXIT_CODES),
 )
-@click.version_option(__version__, prog_name="consensus-lab")
+@click.version_option(package_version(), prog_name="consensus-lab")
 @language_option(
     metavar="LANGUAGE",
     help="Language of the narration, the interface and grading reports: en for English or zh for Chinese "

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Iterable
+from collections.abc import Sequence
 from pathlib import Path
 
 import click
@@ -12,17 +12,17 @@ from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.arguments import FOLDER, OutputFile, assignment_from, assignment_options, hidden_tests_option
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.kits import (
-    WHEEL,
     github_repository,
     github_repository_for_units,
     gradescope_zip,
     gradescope_zip_for_units,
+    lessons_in_wheel,
     wheel,
 )
+from consensus_lab.grading.authoring.package_files import drafts, package_files
 from consensus_lab.grading.grade import GraderFailed, try_tests
-from consensus_lab.grading.handing_out import notes_on
+from consensus_lab.grading.handing_out import in_brief, notes_on
 from consensus_lab.grading.lessons import Lesson, find_lesson
-from consensus_lab.grading.lessons import lessons as built_in_lessons
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import tr
 from consensus_lab.whole_files import write_whole
@@ -40,7 +40,7 @@ INSTRUCTIONS = (
     "kit gradescope two-phase-commit autograder.zip", "kit github two-phase-commit assignment/", "kit package handout/"
 )
 def command() -> None:
-    """Create an autograder for your class from a lesson, or from units of the course."""
+    """Hand out lessons as a package without solutions, or create an autograder for them."""
 
 
 @command.subcommand(
@@ -52,6 +52,7 @@ def command() -> None:
 @click.argument("file", metavar="FILE", required=False)
 @hidden_tests_option
 @assignment_options
+@exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
 def gradescope(lesson: str, file: str | None, tests: Path | None, whole_path: bool, units: tuple[str, ...]) -> None:
     """Create an autograder for LESSON, and write it to FILE as a zip that you can upload to Gradescope.
 
@@ -68,20 +69,31 @@ def gradescope(lesson: str, file: str | None, tests: Path | None, whole_path: bo
     else:
         chosen_lesson = lesson_named(lesson)
         if tests is not None:
-            with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
-                try_tests(chosen_lesson, tests)  # Broken hidden tests would cost every student all points.
+            try_tests(chosen_lesson, tests)  # Broken hidden tests would cost every student all points.
         name = chosen_lesson.name
         kit = gradescope_zip(chosen_lesson, tests)
     with writing(target):
         write_whole(target, kit)
     click.echo(f"{target} grades {name}. Upload it to Gradescope, and choose Ubuntu 22.04 or newer as the base image.")
-    print_notes(assignment.lessons if assignment else [chosen_lesson])
+    print_notes(assignment.lessons if assignment else [chosen_lesson], tests)
 
 
-def print_notes(handed_out: Iterable[Lesson]) -> None:
-    """Say which of the teacher's changes in lessons/ the kit has, and which it lacks."""
-    for note in notes_on(dict.fromkeys(handed_out)):
+def print_notes(handed_out: Sequence[Lesson], hidden_tests: Path | None = None, *, with_package: bool = True) -> None:
+    """Say which of the teacher's changes and files the kit has, and which it lacks."""
+    for note in notes_on(dict.fromkeys(handed_out), hidden_tests):
         click.echo(note, err=True)
+    left_out = package_files(handed_out).left_out if with_package else []
+    if left_out:
+        click.echo(f"Left out of consensus_lab, because the package does not use them: {in_brief(left_out)}", err=True)
+
+
+def print_notes_on_wheel(named: Sequence[Lesson]) -> None:
+    """The same for a wheel, which has the whole course besides the `named` lessons."""
+    handed_out = lessons_in_wheel(*named)
+    print_notes(handed_out)
+    left_out = [draft.name for draft in drafts() if draft not in handed_out]
+    if left_out:
+        click.echo(f"Left out, because these lessons are neither named nor adopted: {in_brief(left_out)}", err=True)
 
 
 def target_of(first: str, second: str | None, name: str, kind: click.Path, assignment: Assignment | None) -> Path:
@@ -107,6 +119,7 @@ def target_of(first: str, second: str | None, name: str, kind: click.Path, assig
     "to FOLDER).",
 )
 @assignment_options
+@exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
 def github(lesson: str, folder: str | None, package: str | None, whole_path: bool, units: tuple[str, ...]) -> None:
     """Write LESSON's files and a workflow to FOLDER, which you can push as an assignment's starter repository.
 
@@ -120,15 +133,19 @@ def github(lesson: str, folder: str | None, package: str | None, whole_path: boo
     with writing(target):
         if assignment is not None:
             name = assignment.name
-            github_repository_for_units(assignment.lessons, assignment.options, target, package)
-            write_whole(target / "README.md", instructions_for(assignment))
+            github_repository_for_units(
+                assignment.lessons, assignment.options, instructions_for(assignment), target, package
+            )
         else:
             chosen_lesson = lesson_named(lesson)
             name = chosen_lesson.name
             github_repository(chosen_lesson, target, package)
     click.echo(f"{target} is the starter repository for {name}. Make it a template repository on GitHub.")
     assigned = assignment.lessons if assignment else [chosen_lesson]
-    print_notes(assigned if package else [*built_in_lessons(), *assigned])  # Its wheel has the whole course.
+    if package:
+        print_notes(assigned, with_package=False)
+    else:
+        print_notes_on_wheel(assigned)
 
 
 def instructions_for(assignment: Assignment) -> str:
@@ -143,15 +160,19 @@ def instructions_for(assignment: Assignment) -> str:
 )
 @click.argument("folder", type=FOLDER)
 @click.argument("lessons", nargs=-1)
+@exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
 def package(folder: Path, lessons: tuple[str, ...]) -> None:
     """Build a wheel of consensus-lab without the solutions, and write it to FOLDER for students to install with pip.
 
-    The wheel contains all of the course's lessons, plus any LESSONS of your own that you name.
+    The wheel contains all of the course's lessons, plus any LESSONS of your own that you name. Of each, it has only the
+    files that the lesson uses. Its version has the name of FOLDER and a checksum, so installing a corrected wheel
+    replaces the earlier one. Students see that version with 'consensus-lab --version'.
     """
     own_lessons = [find_lesson(name) for name in lessons]
-    wheel_bytes = wheel(*own_lessons)
+    built = wheel(*own_lessons, label=folder.resolve().name)
+    file = folder / built.file_name
     with writing(folder):
         folder.mkdir(parents=True, exist_ok=True)
-        write_whole(folder / WHEEL, wheel_bytes)
-    click.echo(f"{folder / WHEEL} contains no solutions. Students install it with: python -m pip install {WHEEL}")
-    print_notes([*built_in_lessons(), *own_lessons])
+        write_whole(file, built.content)
+    click.echo(f"{file} contains no solutions. Students install it with: python -m pip install {file.name}")
+    print_notes_on_wheel(own_lessons)

@@ -26,8 +26,10 @@ from consensus_lab.cli.learn_reading import part_for_hints
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.authoring.readiness import require_blank
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.grade import GraderFailed
+from consensus_lab.grading.handing_out import notes_on_files
 from consensus_lab.grading.lessons import Lesson, course, find_lesson, lessons, names_of
 from consensus_lab.grading.runner.stray_bytes import encoding_trouble
 from consensus_lab.grading.workbook import Workbook, start
@@ -362,6 +364,10 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     chosen = find_lesson(lesson)
     target = Workbook(chosen, (folder or Path(chosen.name)) / "exercise.py")
     given_up = answered_in(target)
+    is_authors = chosen.own and bool(chosen.secrets)
+    if is_authors:
+        with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
+            require_blank(chosen)
     book = start(chosen, target.exercise.parent, force=force)
     if chosen.is_project:
         heading = tr("{title}: {exercises} stages\n", title=chosen.title, exercises=len(chosen.exercises))
@@ -378,6 +384,9 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     click.echo("  " + tr("Ask     consensus-lab learn hint {typed}", typed=book.typed))
     if not chosen.own:  # An author starts copies for the students.
         print_lines(*after_starting(book, len(given_up), force=force))
+    elif is_authors:
+        for note in notes_on_files(chosen):
+            click.echo(note, err=True)
 
 
 def after_starting(book: Workbook, answers_before: int, *, force: bool) -> list[str]:

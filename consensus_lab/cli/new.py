@@ -14,7 +14,7 @@ import click
 from consensus_lab.board.lectures.reading import in_present_format, load_lecture
 from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.cli import group_with_examples
-from consensus_lab.grading.lessons import FILES, STEPS, is_secret
+from consensus_lab.grading.lesson_files import FILES, STEPS, is_named_like_a_solution
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -75,7 +75,7 @@ def lesson(name: str) -> None:
 
     The lesson contains a README, two exercises with tests, hints and solutions, and the protocol that the exercises are
     about. It also has one step, in which a learner sees a run fail, picks a server's move, and then writes the rule.
-    It works as it is, and you can edit it to make it your own.
+    It works as it is, and you can edit it to make it your own. Students get only the files that the lesson uses.
 
     The exit code is 0 on success, and 2 if the name cannot be used or the folder already exists.
     """
@@ -152,7 +152,7 @@ def create_numbered(name: str, kind: str, extra_templates: Mapping[str, str]) ->
     """
     title, module = names_of(name, kind)
     # The new module must not have the name of a file that every lesson has, such as solution.py or exercise.py.
-    if is_secret(f"{module}.py") or f"{module}.py" in FILES:
+    if is_named_like_a_solution(f"{module}.py") or f"{module}.py" in FILES:
         raise BadInput(f"a {kind} already has its own file {module}.py: choose another name")
     used_numbers = [int(path.name[:2]) for path in Path().glob("[0-9][0-9]_*")]
     number = max(used_numbers, default=0) + 1

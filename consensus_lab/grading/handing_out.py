@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
-from consensus_lab.grading.lessons import Lesson, is_secret
+from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.originals import code_put_aside, is_taken_as_shipped
 from consensus_lab.grading.workbook import relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
@@ -19,15 +19,14 @@ LEFT_OUT = (
     "The changes in {file} are left out, because they may be answers. If they are meant for students, adopt them and "
     "build again: {command}"
 )
-NO_ORIGINAL = (
-    "{file} has no original with the same exercises, so it is handed out as it is, with any answers in it. To give it "
-    "one, run: {command}"
-)
-UNUSED = "{file} is left out, because neither the lesson's template nor its tests or steps use it."
+NO_ORIGINAL = "{file} has no original with the same exercises. To give it one, run: {command}"
+UNUSED = "Left out of {folder}, because the lesson does not use them: {files}"
+SOLUTIONS_IN_USE = "Left out of {folder}, because solutions and their copies are never handed out: {files}"
+MOST_NAMED = 8
 
 
-def notes_on(lessons: Iterable[Lesson]) -> Iterator[str]:
-    """Yield a sentence on each file of these lessons that differs from what the course has shipped or adopted."""
+def notes_on(lessons: Iterable[Lesson], hidden_tests: Path | None = None) -> Iterator[str]:
+    """Yield a sentence on each template that differs from its original, and on the files that are left out."""
     for lesson in lessons:
         if is_taken_as_shipped(lesson.folder):
             continue
@@ -39,8 +38,31 @@ def notes_on(lessons: Iterable[Lesson]) -> Iterator[str]:
             yield from _on_code_in_comments(lesson)
         elif lesson.is_changed:
             yield tr(REWORDED, file=file)
-        for unused in unused_files(lesson):
-            yield tr(UNUSED, file=relative_to_cwd(unused))
+        yield from notes_on_files(lesson, hidden_tests)
+
+
+def notes_on_files(lesson: Lesson, hidden_tests: Path | None = None) -> Iterator[str]:
+    """Yield the sentences that name what is left out of a lesson's folder. An autograder may have `hidden_tests`."""
+    folder = relative_to_cwd(lesson.folder)
+    withheld = lesson.contents.solutions_in_use
+    unused = [name for name in lesson.contents.left_out if name not in withheld]
+    if hidden_tests is not None:
+        used = lesson.contents.used_by_code(read_text(hidden_tests, "replace"))
+        in_autograder = [hidden_tests.resolve(), *((lesson.folder / name).resolve() for name in used)]
+        places = {name: (lesson.folder / name).resolve() for name in unused}
+        unused = [name for name in unused if not any(file.is_relative_to(places[name]) for file in in_autograder)]
+    if unused:
+        yield tr(UNUSED, folder=folder, files=in_brief(unused))
+    if withheld:
+        yield tr(SOLUTIONS_IN_USE, folder=folder, files=in_brief(withheld))
+
+
+def in_brief(names: Sequence[str]) -> str:
+    """List some files, of which only the first few are named."""
+    named = ", ".join(map(one_line, names[:MOST_NAMED]))
+    if len(names) <= MOST_NAMED:
+        return named
+    return tr("{files} and {count} more", files=named, count=len(names) - MOST_NAMED)
 
 
 def _on_code_in_comments(lesson: Lesson) -> list[str]:
@@ -54,12 +76,3 @@ def _on_code_in_comments(lesson: Lesson) -> list[str]:
 
 def _command_to_adopt(lesson: Lesson) -> str:
     return f"consensus-lab lesson adopt {shell_word(relative_to_cwd(lesson.folder))}"
-
-
-def unused_files(lesson: Lesson) -> list[Path]:
-    """The code that lies in a built-in lesson's folder without belonging to it, such as helpers.py or exercise.py~."""
-    if lesson.original is None:
-        return []
-    own_files = lesson.files
-    files = filter(Path.is_file, sorted(lesson.folder.glob("*.py*")))
-    return [file for file in files if file.name not in own_files and not is_secret(file.name)]

@@ -281,6 +281,18 @@ class Lesson:
         return has_return or not all(map(_is_unwritten, rules))
 
     @property
+    def blank_exercises(self) -> set[str]:
+        """The names of the exercises in which each rule of the template does nothing but ask its question."""
+        classes = {node.name: node for node in self.parsed("exercise.py").body if isinstance(node, ast.ClassDef)}
+        blank = set()
+        for exercise in self.exercises:
+            if exercise.rules:
+                rules = [method for method in _methods_of(classes[exercise.name]) if method.name in exercise.rules]
+                if all(map(_only_asks, rules)):
+                    blank.add(exercise.name)
+        return blank
+
+    @property
     def blanks(self) -> tuple[str, ...]:
         """The texts that an untouched copy may have: the template, and the original from before it was reworded."""
         template = self.read("exercise.py")
@@ -460,6 +472,11 @@ def _is_unwritten(method: Function) -> bool:
     """Whether a method ends by raising NotImplementedError, so that the student must write it."""
     last = method.body[-1]
     return isinstance(last, ast.Raise) and last.exc is not None and "NotImplementedError" in ast.unparse(last.exc)
+
+
+def _only_asks(method: Function) -> bool:
+    statements = method.body if ast.get_docstring(method) is None else method.body[1:]
+    return len(statements) == 1 and _is_unwritten(method)
 
 
 def lessons() -> tuple[Lesson, ...]:

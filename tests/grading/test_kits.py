@@ -9,7 +9,6 @@ import subprocess
 import sys
 import zipfile
 from email import message_from_bytes
-from importlib.metadata import version
 from pathlib import Path
 
 import pytest
@@ -18,7 +17,7 @@ from click.testing import CliRunner
 
 from consensus_lab.classroom.autograder import answers_for, results
 from consensus_lab.cli import main
-from consensus_lab.grading.authoring import kits
+from consensus_lab.grading.authoring import kits, pinning
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
 from consensus_lab.work.reader import opened
 
@@ -165,27 +164,58 @@ def test_a_link_is_not_a_submission(tmp_path: Path) -> None:
 def test_the_wheel_has_the_version_of_the_code_and_not_of_its_installation(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(kits, "__version__", "99.0.0")
     monkeypatch.setattr(kits, "_package_with", lambda course: {})
-    with zipfile.ZipFile(io.BytesIO(kits.wheel())) as wheel:
-        metadata = message_from_bytes(wheel.read("consensus_lab-99.0.0.dist-info/METADATA"))
-    assert metadata["Version"] == "99.0.0"
+    built = kits.wheel(label="Week 01!")
+    with zipfile.ZipFile(io.BytesIO(built.content)) as wheel:
+        metadata = message_from_bytes(wheel.read(f"consensus_lab-{built.version}.dist-info/METADATA"))
+    assert metadata["Version"] == built.version
+    assert built.version.startswith("99.0.0+week.1.")
 
 
-def test_kits_pin_what_is_installed_and_require_what_came_after_the_installation(tmp_path: Path, monkeypatch):
-    project = (
-        '[project]\nname = "consensus-lab"\ndependencies = ["hypothesis>=1", "mkdocs", "modern>=1", "newcomer>=2"]\n'
-    )
+LIBRARIES = {
+    "modern-3": ["Requires-Python: >=3.12", "Requires-Dist: below"],
+    "plain-1": [
+        "Requires-Dist: shared[links]>=1",
+        'Requires-Dist: colors; sys_platform == "win32"',
+        'Requires-Dist: absent; sys_platform == "darwin"',
+        'Requires-Dist: below<1; sys_platform == "cygwin"',
+    ],
+    "shared-2": ['Requires-Dist: links; extra == "links"', 'Requires-Dist: below; extra == "test"'],
+    "links-4": ["Requires-Dist: plain"],
+    "colors-5": ["Requires-Python: <3.15"],
+    "below-6": [],
+}
+
+
+def test_kits_pin_each_library_where_it_is_needed_and_its_version_can_run(tmp_path: Path, monkeypatch):
+    project = '[project]\nname = "consensus-lab"\ndependencies = ["plain", "mkdocs", "modern>=1", "newcomer>=2"]\n'
     (tmp_path / "pyproject.toml").write_text(project, "utf-8")
-    (tmp_path / "modern-3.dist-info").mkdir()
-    (tmp_path / "modern-3.dist-info" / "METADATA").write_text("Name: modern\nVersion: 3\nRequires-Python: >=3.12\n")
+    for library, lines in LIBRARIES.items():
+        name, number = library.split("-")
+        (tmp_path / f"{library}.dist-info").mkdir()
+        metadata = "\n".join([f"Name: {name}", f"Version: {number}", *lines])
+        (tmp_path / f"{library}.dist-info" / "METADATA").write_text(metadata, "utf-8")
     monkeypatch.syspath_prepend(tmp_path)
-    monkeypatch.setattr(kits, "PACKAGE", tmp_path / "consensus_lab")
-    monkeypatch.setattr(kits, "lessons", tuple)
-    with zipfile.ZipFile(io.BytesIO(kits.wheel())) as wheel:
+    monkeypatch.setattr(pinning, "PACKAGE", tmp_path / "consensus_lab")
+    monkeypatch.setattr(kits, "_package_with", lambda course: {})
+    with zipfile.ZipFile(io.BytesIO(kits.wheel().content)) as wheel:
         (name,) = (name for name in wheel.namelist() if name.endswith("/METADATA"))
         required = message_from_bytes(wheel.read(name)).get_all("Requires-Dist")
-    modern = ['modern==3; python_version >= "3.12"', 'modern>=1; python_version < "3.12"']
-    expected = [f"hypothesis=={version('hypothesis')}", *modern, "newcomer>=2"]
-    assert [line for line in required if "extra" not in line] == list(kits.requirements()) == expected
+    assert [line for line in required if "extra" not in line] == pinning.requirements()
+    assert pinning.requirements() == [
+        "plain==1",
+        "shared==2",
+        "links==4",
+        'colors==5; python_version <= "3.14" and sys_platform == "win32"',
+        'modern==3; python_version >= "3.12"',
+        'modern>=1; python_version < "3.12"',
+        'below==6; python_version >= "3.12"',
+        "newcomer>=2",
+    ]
+
+
+def test_a_message_without_tests_is_marked_as_plain_text(tmp_path: Path):
+    (tmp_path / "submission").mkdir()
+    assert json.loads(results(tmp_path, LESSON.name))["output_format"] == "text"
 
 
 def needing_later(line: str) -> str:

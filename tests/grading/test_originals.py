@@ -1,6 +1,5 @@
 """A built-in lesson stays whole whatever is written into its folder, and a teacher's changes never vanish silently."""
 
-import io
 import re
 import shutil
 import zipfile
@@ -9,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading import lessons as lessons_module
-from consensus_lab.grading.authoring.kits import WHEEL
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
@@ -70,7 +68,7 @@ def students_package():
     """What the command says, and the lessons' files in the wheel."""
     built = invoke("kit", "package", "out")
     assert built.exit_code == 0, built.output
-    with zipfile.ZipFile(io.BytesIO(Path("out", WHEEL).read_bytes())) as wheel:
+    with zipfile.ZipFile(built.stdout.split()[0]) as wheel:
         names = [name for name in wheel.namelist() if "/_lessons/" in name]
         return built.stderr, {name.partition("/_lessons/")[2]: wheel.read(name).decode() for name in names}
 
@@ -145,6 +143,7 @@ def test_an_answered_folder_gives_the_same_lesson(text, tmp_path):
 
 
 @pytest.mark.usefixtures("course")
+@pytest.mark.long
 def test_a_kit_leaves_out_answers_and_their_modules_and_names_them():
     blank = PING.read_text("utf-8")
     answer_ping()
@@ -153,10 +152,10 @@ def test_a_kit_leaves_out_answers_and_their_modules_and_names_them():
     PING.with_name("cases.json").write_text("[]", "utf-8")
     said, files = students_package()
     assert files["00_ping/exercise.py"] == files[".originals/00_ping.py"] == blank
-    assert not {"00_ping/helpers.py", "00_ping/exercise.py~"} & files.keys()
-    assert {"00_ping/cases.json", "20_commit/commit_plots.py"} <= files.keys()
+    assert not {"00_ping/helpers.py", "00_ping/exercise.py~", "00_ping/cases.json"} & files.keys()
+    assert "20_commit/commit_plots.py" in files
     assert f"consensus-lab lesson adopt {PING.parent}" in said
-    assert len(said.splitlines()) == 3
+    assert said.splitlines()[1].endswith("does not use them: cases.json, exercise.py~, helpers.py")
 
 
 @pytest.mark.usefixtures("course")
@@ -263,7 +262,7 @@ def test_a_file_with_an_added_exercise_is_the_template_and_its_answers_are_packe
     PING.with_name("helpers.py").write_text("", "utf-8")
     assert packed_files() == {"00_ping/exercise.py", "00_ping/helpers.py"}
     (note,) = notes_on(lessons())
-    assert "with any answers in it" in note
+    assert "has no original" in note
 
 
 @pytest.mark.usefixtures("course")

@@ -1,12 +1,10 @@
 """A teacher's steps and turns reach the students, and their files may be saved in any usual way."""
 
-import io
 import os
 import shutil
 import subprocess
 import sys
 import textwrap
-import zipfile
 from pathlib import Path
 
 import pytest
@@ -64,8 +62,8 @@ def test_the_story_runs_on_a_students_file_that_imports_its_own_copy_of_the_prot
 def test_steps_work_from_a_kit_which_has_no_solution(lesson: Lesson):
     kits.github_repository(lesson, Path("assignment"))
     assert names_in(Path("assignment")) >= FILES_OF_THE_STEP
-    wheel = Path("assignment", ".github", kits.WHEEL).read_bytes()
-    zipfile.ZipFile(io.BytesIO(wheel)).extractall("installed")
+    (wheel,) = Path("assignment", ".github").glob("*.whl")
+    shutil.unpack_archive(wheel, "installed", "zip")
     assert not list(Path("installed").rglob("solution*.py"))
     shutil.rmtree(lesson.folder)
 
