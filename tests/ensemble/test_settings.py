@@ -12,6 +12,7 @@ import pytest
 from consensus_lab.zookeeper.serve.layout import create_home, member_line, write_zoo_cfg
 from tests.ensemble.clients import client, need
 from tests.ensemble.servers import LINES, ensemble
+from tests.own_network import in_own_network
 from tests.patience import PATIENCE, until
 from tests.ports import free_ports
 from tests.zookeeper.serve.wire import four_letters
@@ -85,6 +86,7 @@ def test_a_server_gives_its_election_port_up_in_the_end(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(("setting", "reached"), [("true", True), ("false", False)])
+@in_own_network
 def test_the_ports_of_an_ensemble_may_listen_on_all_addresses(tmp_path: Path, setting: str, reached: bool) -> None:
     config, port, quorum, election = alone(tmp_path, f"quorumListenOnAllIPs={setting}")
     with serve(config) as server:

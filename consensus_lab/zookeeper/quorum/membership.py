@@ -61,6 +61,11 @@ class Member:
     observer: bool = False
     client: tuple[str, int] | None = None  # host and port for clients, if given
 
+    @property
+    def hosts(self) -> tuple[str, ...]:
+        """The hosts at which the other servers reach this one."""
+        return tuple(place.host for place in self.places)
+
     def __str__(self) -> str:
         places = "|".join(
             f"{bracketed(place.host)}:{place.quorum_port}:{place.election_port}"
@@ -116,7 +121,7 @@ def _read_client_address(text: str) -> tuple[str, int] | None:
         return None
     host, port = match.groups()
     if host is None:
-        return "0.0.0.0", int(port)  # listen on all interfaces
+        return "0.0.0.0", int(port)  # how Apache writes a port without a host
     return plain_host(host), int(port)
 
 

@@ -8,6 +8,8 @@ from pathlib import Path
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.zookeeper.serve.configuration.properties import escaped
 
+COMMON_LINES = ("admin.enableServer=false", "4lw.commands.whitelist=*")
+
 
 class Layout:
     """The folders and ports of the servers 1 to `size`. Each server has its own folder inside `folder`.
@@ -85,14 +87,19 @@ def write_zoo_cfg(home: Path, port: int, lines: Iterable[str], host: str = HOST)
         line_of("dataDir", home / "data"),
         f"clientPort={port}",
         f"clientPortAddress={host}",
-        "admin.enableServer=false",
-        "4lw.commands.whitelist=*",
+        *COMMON_LINES,
     ]
     file = home / "zoo.cfg"
     file.unlink(missing_ok=True)  # ext4 flushes an overwritten file to the disk at once, which is slow
     text = "".join(f"{line}\n" for line in (*defaults, *lines))
     file.write_bytes(text.encode())
     return file
+
+
+def is_generated(config: Path) -> bool:
+    """Return whether `write_zoo_cfg` of any release has written this zoo.cfg for a local ensemble."""
+    lines = config.read_bytes().decode("latin-1").splitlines()
+    return not lines or {*COMMON_LINES, "maxClientCnxns=0"} <= set(lines)
 
 
 def line_of(key: str, value: object) -> str:

@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, Protocol
 
 from consensus_lab.installation import python_command
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
@@ -28,7 +29,7 @@ from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control
 from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, FaultCommands
-from consensus_lab.zookeeper.serve.layout import Layout
+from consensus_lab.zookeeper.serve.layout import Layout, is_generated
 from consensus_lab.zookeeper.serve.own_rules.counts import COUNT_FILES, calls_in
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
@@ -162,6 +163,9 @@ EARLIER_CLIENT = (
 )
 
 
+NOT_OURS = "{file} was not written by this command, and would be replaced; choose another folder with --data"
+
+
 class Lines(Protocol):
     """A source of typed lines. An empty result means that the input has ended."""
 
@@ -189,23 +193,24 @@ class LocalEnsemble:
     process_class: ClassVar[type[ServerProcess]] = ServerProcess
     own_files: ClassVar[str] = "data/version-2/*"  # in a server's folder, these show that it has data
     # The two kinds of ensemble cannot read each other's data. These two say which files only the other kind writes, and
-    # how that kind is started, for a warning.
+    # how that kind is started, for an error.
     foreign_files: ClassVar[str] = "server*/data/journal"
     foreign_option: ClassVar[str] = "with --log"
     unsupported: ClassVar[dict[str, str]] = {}  # the commands that don't work here, each with its error message
     notices: ClassVar[str] = "The servers notice it after syncLimit, 10 s"  # printed when the network is cut
 
     def prepare(self) -> None:
-        """Write the configuration of every server. Raises BadInput for a port that is in use."""
+        """Write the configuration of every server. Raises BadInput for a port or a folder that can't be used."""
         count = self.size + self.observers
         if self.port is not None:
             for port in range(self.port, self.port + count):
                 refuse_taken(port)
-        self._warn_of_old_data(count)
+        self._refuse_foreign_files()
+        self._check_old_data(count)
 
         self.layout = Layout(self.folder, count, self.port)
         self.layout.choose_members(self.observers)
-        self.layout.create(self.settings)
+        self.layout.create([*self.settings, "clientPortAddress=localhost"])  # which includes IPv6
         for sid, port in self.layout.client_ports.items():
             server = self.process_class(sid, port, self.layout.home_of(sid), self.options)
             self.servers[sid] = server
@@ -228,14 +233,17 @@ class LocalEnsemble:
         server.recording.unlink(missing_ok=True)
         if self.records:
             server.command = [*server.command, "--trace", str(server.recording)]
-        for old_file in (*server.folder.glob("requests*.jsonl"), *server.folder.glob(COUNT_FILES)):
-            old_file.unlink()
+        old_requests = [server.folder / name for name in ("requests.jsonl", "requests.older.jsonl")]
+        for old_file in (*old_requests, *server.folder.glob(COUNT_FILES)):
+            old_file.unlink(missing_ok=True)
         if self.follows_requests:
             server.command = [*server.command, "--requests", str(server.folder / "requests.jsonl")]
 
     def use_rules(self, sources: Sequence[ClassSource]) -> None:
         """Have each server run these classes of the user's, from its next start on."""
         file = self.folder.absolute() / "rules.json"
+        if file.exists() and not _lists_rules(file):
+            raise BadInput(NOT_OURS.format(file=file))
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(json.dumps([asdict(source) for source in sources]), encoding="utf-8")
         if "--rules" not in self.options:
@@ -250,22 +258,27 @@ class LocalEnsemble:
             calls.update(calls_in(server.folder))
         return calls
 
-    def _warn_of_old_data(self, count: int) -> None:
-        """Warn if the folder holds the data of an ensemble of another size or kind, or if a server's data is gone."""
-        old_count = self._old_count()
-        if old_count == count:
-            self._warn_of_lost_disks(count)
-        elif old_count:
-            noun = "servers" if old_count > 1 else "server"
-            alone = ", which runs standalone" if count == 1 else ""
-            self.say(
-                f"warning: {self.folder} holds the data of {old_count} {noun}, and this ensemble has "
-                f"{count}{alone}. Committed writes may be lost; for another size, use another folder"
-            )
+    def _refuse_foreign_files(self) -> None:
+        """Raise BadInput if the folder has a zoo.cfg that the user has written."""
+        for config in sorted(self.folder.glob("server*/zoo.cfg")):
+            if not is_generated(config):
+                raise BadInput(NOT_OURS.format(file=config))
+
+    def _check_old_data(self, count: int) -> None:
+        """Raise BadInput for the data of an ensemble of another size or kind. Warn if a server's data is gone."""
         if any(self.folder.glob(self.foreign_files)):
-            self.say(
-                f"warning: {self.folder} holds data of an ensemble {self.foreign_option}, which this one cannot read"
+            raise BadInput(
+                f"{self.folder} holds data of an ensemble {self.foreign_option}, which this one cannot read; choose "
+                "another folder with --data"
             )
+        old_count = self._old_count()
+        if old_count not in (0, count):
+            noun = "servers" if old_count > 1 else "server"
+            raise BadInput(
+                f"{self.folder} holds the data of {old_count} {noun}, and this ensemble has {count}, so committed "
+                "writes could be lost; start as many servers as before, or choose another folder with --data"
+            )
+        self._warn_of_lost_disks(count)
 
     def _old_count(self) -> int:
         """Return the number of servers that have used the folder before, or 0 if it is new."""
@@ -295,6 +308,9 @@ class LocalEnsemble:
             finding = f"{home / 'data'} is missing"
         else:
             finding = f"{home / 'data'} holds no data"
+        if self._must_stay_down(home):
+            self.say(f"{finding}, so server {sid} stays down. It has forgotten its promises, and could lose writes")
+            return
         self.say(f"warning: {finding}, so server {sid} starts with an empty disk. {self._effect_of_lost_disk()}")
 
     def _has_data(self, home: Path) -> bool:
@@ -304,12 +320,13 @@ class LocalEnsemble:
         """Return whether the server with this folder has lost its data, given that another server has some."""
         return not self._has_data(home)
 
+    def _must_stay_down(self, home: Path) -> bool:
+        """Return whether the server with this folder has lost its data, and is known to have no safe way back."""
+        return False
+
     def _effect_of_lost_disk(self) -> str:
         """Say what becomes of a server that starts with an empty disk."""
-        return (
-            "It gets the tree from the leader. Committed writes may be lost if that leader is elected only by servers "
-            "that lack them"
-        )
+        return "It gets the tree from the leader, and until then votes only after it has heard from all other servers"
 
     @property
     def connect_string(self) -> str:
@@ -323,7 +340,8 @@ class LocalEnsemble:
     def start(self) -> None:
         """Start all servers, and do not wait for them."""
         for server in self.servers.values():
-            server.start()
+            if not self._must_stay_down(server.folder):
+                server.start()
 
     def kill(self) -> None:
         """End all servers at once."""
@@ -480,7 +498,8 @@ class LocalEnsemble:
         others_have_data = any(self._has_data(other.folder) for other in self.servers.values())
         if others_have_data and not server.runs:
             self._warn_of_lost_disk(server.sid)
-        server.start()
+        if server.runs or not self._must_stay_down(server.folder):
+            server.start()
 
     # -- what is printed meanwhile -------------------------------------------------------------------------------------
 
@@ -536,6 +555,17 @@ class LocalEnsemble:
             roles.append(f"server {sid}: {server.role}{cut_off}")
         faults_in_effect = self._faults.lasting()
         return "; ".join([*roles, *faults_in_effect])
+
+
+def _lists_rules(file: Path) -> bool:
+    """Return whether `LocalEnsemble.use_rules` has written this file."""
+    from consensus_lab.zookeeper.serve.own_rules.sources import read_sources
+
+    try:
+        read_sources(file)
+    except (BadInput, ValueError, TypeError):
+        return False
+    return True
 
 
 def _commands_matching(typed: str) -> list[str]:

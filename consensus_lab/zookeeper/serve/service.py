@@ -28,6 +28,7 @@ from consensus_lab.zookeeper.core.connection import HEADER_SIZE, Connection, Lat
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import Session
 from consensus_lab.zookeeper.core.settings import Now
+from consensus_lab.zookeeper.serve.configuration.listening import Hosts, reach
 from consensus_lab.zookeeper.serve.configuration.settings import Settings
 from consensus_lab.zookeeper.serve.log import LOG, Complaints
 from consensus_lab.zookeeper.serve.monitoring.java_text import socket_address
@@ -589,21 +590,24 @@ class ClientPort:
         self.secure = key == "secureClientPort"
         self.keep_alive = settings.keep_alive  # whether TCP keep-alive is on: the kernel probes silent clients
         self.clients: dict[Connection, Client] = {}
+        self.address_key = f"{key}Address"  # the key that decides the address, for the log
         self._key = key
         self._tls = tls
         self._backlog = settings.listen_backlog if settings.listen_backlog > 0 else DEFAULT_BACKLOG
         self._server: asyncio.Server | UnifiedPort | None = None
 
-    async def move(self, address: str | None, port: int) -> None:
-        """Listen at this address, or at all addresses if it is None. Open connections stay. Raises ListenError."""
+    async def move(self, hosts: Hosts, port: int) -> None:
+        """Listen at these addresses. Open connections stay. Raises ListenError."""
         if self._server is not None:
             self._server.close()
         make_client = partial(ClientPort.make_client, self)
         self._server = await open_port(
-            self._key, make_client, (address, port), self._backlog, self._tls, plain=not self.secure
+            self._key, make_client, (hosts, port), self._backlog, self._tls, plain=not self.secure
         )
-        self.address = (address, port)  # as requested, so the port may be 0, which means any free port
+        self.address = (hosts, port)  # as requested, so the port may be 0, which means any free port
         self.port: int = self._server.sockets[0].getsockname()[1]  # the port that is really used
+        name = "secure client port" if self.secure else "client port"
+        LOG.info("network: %s %d on %s", name, self.port, reach(hosts, self.address_key))
 
     async def stop(self) -> None:
         """Accept no more connections, and close the open ones."""

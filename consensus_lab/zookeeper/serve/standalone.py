@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.own_parts import NO_PARTS, OwnParts
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings, unknown_providers
+from consensus_lab.zookeeper.serve.configuration.listening import Hosts, hosts_for, hosts_for_clients, reach
 from consensus_lab.zookeeper.serve.configuration.settings import NO_METRICS, PROMETHEUS, Settings
 from consensus_lab.zookeeper.serve.errors import BrokenError, DataDirError, KerberosError, MissingError, ServeError
 from consensus_lab.zookeeper.serve.log import LOG
@@ -177,7 +178,7 @@ class Standalone:
             self._new_tree(),
             warn=LOG.warning,
             trust_empty=self.settings.trust_empty_snapshot,
-            autocreate=self.settings.autocreate_database,
+            autocreate=self.settings.may_start_empty,
             style=self._snapshots.style,
         )
         measurements = {"dbinittime": since(began), **recovered.measured}
@@ -246,12 +247,18 @@ class Standalone:
             if tls is not None:
                 self.stats.handshakes.watch(tls)
             client_port = ClientPort(self.service, key, settings, tls)
-            await client_port.move(address, port)
+            me = self.config.own_line
+            if not secure and me is not None and me.client == (address, port):
+                client_port.address_key = f"server.{me.sid}"
+            await client_port.move(self._client_hosts(address, port), port)
             self.ports.append(client_port)
-            name = "secure client port" if secure else "client port"
-            LOG.info("network: %s %d on %s", name, client_port.port, address or "every address")
         if not self.ports:
             LOG.warning("network: neither clientPort nor secureClientPort is set, so no client can connect")
+
+    def _client_hosts(self, named: str | None, port: int) -> Hosts:
+        """Return the addresses for a client port at the start. `named` is the one that the user has named, if any."""
+        hosts = self.config.own_line.hosts if self.config.own_line else ()
+        return hosts_for_clients(named, port, own_hosts=hosts, all_hosts=hosts)
 
     def _start_sessions(self) -> None:
         """Only log this step of the start. The sessions were loaded with the data, and the service expires them."""
@@ -287,10 +294,11 @@ class Standalone:
             raise MissingError("PrometheusMetricsProvider", "prometheus-client", "metrics") from error
         page = MetricsPage(self.metrics, of_process=settings.metrics_of_process)
         self._endings.callback(page.stop)
-        address = (settings.metrics_address, settings.metrics_port)
-        http_server = serve_http("metricsProvider.httpPort", page.handle, address)
+        hosts = hosts_for(settings.metrics_address, settings.metrics_port)
+        http_server = serve_http("metricsProvider.httpPort", page.handle, (hosts, settings.metrics_port))
         self.metrics_port = await self._endings.enter_async_context(http_server)
-        LOG.info("metrics: http://%s:%d/metrics", settings.metrics_address, self.metrics_port)
+        where = reach(hosts, "metricsProvider.httpHost")
+        LOG.info("metrics: http://%s:%d/metrics on %s", hosts[0], self.metrics_port, where)
 
     async def _start_admin_server(self, settings: Settings) -> None:
         """Serve the admin commands over HTTP, HTTPS or both, as the settings say."""
@@ -301,14 +309,16 @@ class Standalone:
         allows_https = settings.admin_https or settings.admin_port_unification
         allows_http = not settings.admin_https
         tls = new_context(self.config, admin_tls_settings(settings)) if allows_https else None
-        address = (settings.admin_address, settings.admin_port)
+        hosts = hosts_for(settings.admin_address, settings.admin_port)
+        address = (hosts, settings.admin_port)
         admin = AdminServer(self)
         http_server = serve_http(
             "admin.serverPort", admin.handle, address, tls, plain=allows_http, max_body_size=LARGEST_RESTORE
         )
         self.admin_port = await self._endings.enter_async_context(http_server)
         scheme = "http" if allows_http else "https"
-        LOG.info("admin server: %s://%s:%d%s", scheme, settings.admin_address, self.admin_port, settings.admin_url)
+        url = f"{scheme}://{hosts[0]}:{self.admin_port}{settings.admin_url}"
+        LOG.info("admin server: %s on %s", url, reach(hosts, "admin.serverAddress"))
 
     def _serve(self) -> None:
         self.service.start()

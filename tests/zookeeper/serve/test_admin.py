@@ -142,11 +142,16 @@ def test_an_unknown_command_gets_an_error(server: Running) -> None:
     [
         ((), 401, "Auth info is missing for the command"),
         (("Authorization: nosuch x",), 401, "Not authenticated"),
+        (("Authorization: digest anybody:anything",), 403, "Not authorized: this command is only for the superuser"),
+        (("Authorization: ip",), 403, "Not authorized: this command is only for the superuser"),
     ],
 )
-def test_a_snapshot_needs_authentication(server: Running, headers: tuple[str, ...], status: int, error: str) -> None:
-    found, _, body = fetch(server.server.admin_port, "/commands/snapshot", *headers)
-    assert (found, json.loads(body)["error"]) == (status, error)
+def test_snapshots_are_only_for_the_superuser(
+    server: Running, headers: tuple[str, ...], status: int, error: str
+) -> None:
+    for method, command in ("GET", "snapshot"), ("POST", "restore"):
+        found, _, body = fetch(server.server.admin_port, f"/commands/{command}", *headers, method=method)
+        assert (found, json.loads(body)["error"]) == (status, error)
 
 
 def test_a_snapshot_is_streamed_once_in_a_while(server: Running) -> None:
@@ -247,6 +252,7 @@ def test_passwords_are_never_shown(tmp_path: Path) -> None:
     with serving(tmp_path, *LINES, "ssl.keyStore.password=secret", "snapCount=9") as server:
         facts = told(server, "sysp")
         assert (facts["zookeeper.ssl.keyStore.password"], facts["zookeeper.snapCount"]) == ("***", "9")
+        assert facts["zookeeper.DigestAuthenticationProvider.superDigest"] == "***"
         assert "ssl.keyStore.password=***\nsnapCount=9\n" in told(server, "icfg")["initial_configuration"]
 
 

@@ -21,6 +21,7 @@ from consensus_lab.zookeeper.wire.records import (
     GetDataResponse,
     SetDataRequest,
 )
+from tests.own_network import in_own_network
 from tests.patience import until
 from tests.zookeeper.serve.apache import reserved_port
 from tests.zookeeper.serve.serving import serving
@@ -232,6 +233,7 @@ def test_a_disk_that_fails_stops_the_server_and_nothing_is_acknowledged(tmp_path
         assert "Zxid: 0x0" in four_letters(server.port, "srvr")
 
 
+@in_own_network
 def test_every_address_means_those_of_ipv6_too_as_to_a_jvm(tmp_path: Path) -> None:
     """Also of the admin server, which nobody tells so: there are clusters in which nothing else is spoken."""
     try:

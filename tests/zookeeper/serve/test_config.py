@@ -356,7 +356,7 @@ def test_a_bare_purge_interval_counts_hours(tmp_path: Path, text: str, hours: fl
 
 def test_without_a_file_it_serves_loopback_from_the_state_folder() -> None:
     settings = embedded_config({"XDG_STATE_HOME": "/s"}).settings
-    assert (settings.client_port_address, settings.client_port) == ("127.0.0.1", 2181)
+    assert (settings.client_port_address, settings.client_port) == (None, 2181)
     assert settings.data_dir == Path("/s/consensus-lab/zookeeper")
     assert embedded_config({"HOME": "/h"}).settings.data_dir == Path("/h/.local/state/consensus-lab/zookeeper")
 

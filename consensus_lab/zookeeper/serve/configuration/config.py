@@ -36,6 +36,7 @@ from consensus_lab.zookeeper.serve.configuration.settings import (
 )
 
 if TYPE_CHECKING:
+    from consensus_lab.zookeeper.quorum.membership import Member
     from consensus_lab.zookeeper.serve.ensemble.config import EnsembleConfig
 
 WITHOUT_EFFECT = frozenset({
@@ -73,6 +74,8 @@ class Config:
     ensemble: EnsembleConfig | None = None  # None for a standalone server
     remarks: tuple[str, ...] = ()
     """Messages for the log, about values that do not mean what they seem to mean."""
+    own_line: Member | None = None
+    """This server's line server.N. A standalone server may have one, too."""
 
     def place(self, key: str) -> str:
         """Return the prefix for a message about this key, such as "zoo.cfg, line 3: ", or "" if it was not set."""
@@ -84,7 +87,12 @@ def read_config(path: Path, jvmflags: str = "") -> Config:
     # These imports are delayed, because a single server for tests never calls this function, and starts sooner without
     # them.
 
-    from consensus_lab.zookeeper.serve.ensemble.config import read_ensemble, with_dynamic, with_own_client_address
+    from consensus_lab.zookeeper.serve.ensemble.config import (
+        own_line,
+        read_ensemble,
+        with_dynamic,
+        with_own_client_address,
+    )
     from consensus_lab.zookeeper.serve.ensemble.config_files import read_proposed
 
     file_properties = read_properties(path)
@@ -115,7 +123,9 @@ def read_config(path: Path, jvmflags: str = "") -> Config:
     if ensemble is not None:
         remarks = (*remarks, *ensemble.remarks)
     shown_lines = "".join(f"{item.key}={shown_value(item.key, item.value)}\n" for item in file_properties)
-    return replace(config, settings=settings, ensemble=ensemble, remarks=remarks, path=path, initial=shown_lines)
+    _, me = own_line(all_properties, ensemble) or (None, None)
+    config = replace(config, settings=settings, ensemble=ensemble, own_line=me)
+    return replace(config, remarks=remarks, path=path, initial=shown_lines)
 
 
 def _without_zero_ports(settings: Settings) -> Settings:
@@ -141,9 +151,7 @@ def embedded_config(environment: Mapping[str, str]) -> Config:
     config = build_config([], flags(environment.get("JVMFLAGS", "")))
     # The admin server is on by default, but this server opens an HTTP port only if a flag asks for it.
     admin = config.settings.admin and "zookeeper.admin.enableServer" in config.properties
-    settings = replace(
-        config.settings, data_dir=data_dir, client_port=2181, client_port_address="127.0.0.1", admin=admin
-    )
+    settings = replace(config.settings, data_dir=data_dir, client_port=2181, admin=admin)
     return replace(config, settings=settings)
 
 
@@ -268,8 +276,8 @@ def canonical_key(key: str) -> str:
 
 
 def shown_value(key: str, value: str) -> str:
-    """Return the value as it may be shown to anybody: a password is replaced by three stars."""
-    return "***" if "password" in key.lower() else value
+    """Return the value as it may be shown to anybody: a password or its hash is replaced by three stars."""
+    return "***" if re.search("password|superDigest", key, re.IGNORECASE) else value
 
 
 def _remarks_on_paths(config: Config) -> Iterator[str]:

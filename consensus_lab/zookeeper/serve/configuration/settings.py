@@ -260,6 +260,7 @@ class Settings:
     """
 
     # -- addresses and folders -----------------------------------------------------------------------------------------
+    # An address is None unless the user has named it. `listening.py` decides what the server does then.
     data_dir: Path = setting("dataDir", FOLDER)
     data_log_dir: Path | None = setting("dataLogDir", FOLDER)
     client_port: int | None = setting("clientPort", PORT)
@@ -318,7 +319,8 @@ class Settings:
     snapshot_compression: str = setting("zookeeper.snapshot.compression.method", COMPRESSION, "")
     trust_empty_snapshot: bool = setting("zookeeper.snapshot.trust.empty", FLAG, False)
     autocreate_data_dir: bool = setting("zookeeper.datadir.autocreate", FLAG, True)
-    autocreate_database: bool = setting("zookeeper.db.autocreate", FLAG, True)
+    # Whether a server without data counts as new. If this is not set, it does, but a member votes with care.
+    autocreate_database: bool | None = setting("zookeeper.db.autocreate", FLAG)
     purge_retain: int = setting("autopurge.snapRetainCount", number(), 3)  # how many snapshots a purge keeps
     purge_interval: int = setting("autopurge.purgeInterval", INTERVAL, 0)  # 0: old files are never purged
     serialize_last_zxid: bool = setting("zookeeper.serializeLastProcessedZxid.enabled", FLAG, True)
@@ -351,7 +353,7 @@ class Settings:
     # `setting` takes the key in zoo.cfg, the kind of its value, and its default. `number(1)` allows 1 or more.
     four_letter_words: tuple[str, ...] | None = setting("zookeeper.4lw.commands.whitelist", WORD_LIST)
     admin: bool = setting("zookeeper.admin.enableServer", FLAG, True)
-    admin_address: str = setting("zookeeper.admin.serverAddress", ADDRESS, "0.0.0.0")
+    admin_address: str | None = setting("zookeeper.admin.serverAddress", ADDRESS)
     admin_port: int = setting("zookeeper.admin.serverPort", PORT, 8080)
     admin_https: bool = setting("zookeeper.admin.forceHttps", FLAG, False)
     admin_port_unification: bool = setting("zookeeper.admin.portUnification", FLAG, False)  # HTTP and HTTPS
@@ -367,7 +369,7 @@ class Settings:
     pause_logged: int = setting("jvm.pause.info-threshold.ms", number(0, MAX_LONG), 1000)
     pause_warned: int = setting("jvm.pause.warn-threshold.ms", number(0, MAX_LONG), 10_000)
     metrics_class: str = setting("metricsProvider.className", METRICS, DEFAULT_METRICS)
-    metrics_address: str = setting("metricsProvider.httpHost", ADDRESS, "0.0.0.0")
+    metrics_address: str | None = setting("metricsProvider.httpHost", ADDRESS)
     metrics_port: int = setting("metricsProvider.httpPort", PORT, 7000)
     metrics_of_process: bool = setting("metricsProvider.exportJvmInfo", FLAG, True)
 
@@ -402,6 +404,10 @@ class Settings:
         """The key, the address and the number of each port for clients."""
         yield "clientPort", self.client_port_address, self.client_port
         yield "secureClientPort", self.secure_client_port_address, self.secure_client_port
+
+    @property
+    def may_start_empty(self) -> bool:
+        return self.autocreate_database is not False
 
     @property
     def snapshot_dir(self) -> Path:

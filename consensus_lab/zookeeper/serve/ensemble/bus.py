@@ -41,6 +41,7 @@ from consensus_lab.zookeeper.quorum.observer_master import OfObserver
 from consensus_lab.zookeeper.quorum.packets import PacketReader, encode_newleader, encode_packet
 from consensus_lab.zookeeper.quorum.snapshots import SIGNATURE
 from consensus_lab.zookeeper.serve.ensemble.election_port import EarlyVotes, ElectionPort, sid_of
+from consensus_lab.zookeeper.serve.ensemble.empty_start import EmptyStart
 from consensus_lab.zookeeper.serve.ensemble.known import KnownMembers
 from consensus_lab.zookeeper.serve.ensemble.links import Links
 from consensus_lab.zookeeper.serve.ensemble.network import PeerStream, Unreachable, host_and_port
@@ -96,6 +97,7 @@ class QuorumBus:
         # The election port. A follower holds votes back for a moment, in case its leader turns out to be gone.
         self._votes = EarlyVotes(self.follows, self._deliver_vote, asyncio.get_running_loop().call_later)
         self._election = ElectionPort(ensemble.me, self.known, self._votes.hear, self._links)
+        self.empty_start: EmptyStart | None = None  # guards the votes of a server that has started without data
         self._election_monitor: ElectionMonitor | None = None  # exists from `open` until `close`
 
         # The quorum port, and the port on which a follower accepts observers.
@@ -324,7 +326,12 @@ class QuorumBus:
         newer_configuration = self.known.later(vote.config)
         if newer_configuration is not None:
             self.deliver(sender, m.Activated(newer_configuration))
-        self.deliver(sender, vote.notification)
+        if self.empty_start is None or self._process.current_epoch > 0:
+            self.deliver(sender, vote.notification)
+            return
+        membership = newer_configuration or self.known.active
+        for voter, notification in self.empty_start.hear(sender, vote.notification, membership):
+            self.deliver(voter, notification)
 
     # -- connecting to a leader ----------------------------------------------------------------------------------------
 

@@ -17,8 +17,10 @@ from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.decoding import decode
 from consensus_lab.zookeeper.core.data_node import MAX_EXTENDED_SERVER_ID
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership
+from consensus_lab.zookeeper.serve.configuration.listening import is_wildcard
 from consensus_lab.zookeeper.serve.configuration.properties import Property, read_properties
 from consensus_lab.zookeeper.serve.configuration.settings import (
+    ADDRESS,
     QUORUM_KEYS,
     QuorumSettings,
     Settings,
@@ -204,6 +206,8 @@ NUMBERED = re.compile(r"server\.\+?[0-9]+")
 """A correct key of a server, such as "server.1"."""
 VERSION = re.compile(r"\.([0-9a-fA-F]{1,16})$")
 """The hexadecimal version at the end of the name of a dynamic file."""
+WRITTEN_BY_SERVER = re.compile(r"\.dynamic\.[0-9a-f]+$")
+"""The end of the name of a dynamic file that a server has written."""
 
 
 def with_dynamic(given: Iterable[Property]) -> dict[str, Property]:
@@ -256,19 +260,38 @@ def with_own_client_address(
     if member.client is None:
         return settings
     host, port = member.client
-    address = listening_host(host)
+    address = listening_host(host)  # None if the line has a wildcard, or only a port
 
-    if settings.client_port is not None or settings.client_port_address is not None:
-        if ensemble is None:
-            return settings  # a standalone server prefers clientPort to its line
-        configured_address = listening_host(settings.client_port_address)  # None means every address
-        they_agree = port == settings.client_port and (
-            configured_address is None or same_host(configured_address, address)
-        )
-        if not they_agree:
-            where = f"{values['clientPort'].where}: " if "clientPort" in values else ""
-            raise BadInput(f"{where}clients are sent elsewhere by {line.key}={line.value}")
-    return replace(settings, client_port=port, client_port_address=address)
+    if ensemble is None and settings.client_port is not None:
+        return settings  # a standalone server prefers clientPort to its line
+    configured_address = listening_host(settings.client_port_address)
+    ports_agree = settings.client_port in (None, port)
+    hosts_agree = configured_address is None or same_host(configured_address, address)
+    if ensemble is not None and not (ports_agree and hosts_agree):
+        where = f"{values['clientPort'].where}: " if "clientPort" in values else ""
+        raise BadInput(f"{where}clients are sent elsewhere by {line.key}={line.value}")
+    named_address = address or settings.client_port_address or users_wildcard(values, member.sid)
+    return replace(settings, client_port=port, client_port_address=named_address)
+
+
+def users_wildcard(values: Mapping[str, Property], sid: int) -> str | None:
+    """Return the wildcard that the user has written as this server's address for clients, if any. Raises BadInput.
+
+    A server writes `;2181` as `;0.0.0.0:2181`, as clients and Apache's servers expect it. So a wildcard in a file that
+    a server has written doesn't count.
+    """
+    if "clientPortAddress" in values:
+        address: str = parse_value(values["clientPortAddress"], ADDRESS)
+        return address if is_wildcard(address) else None
+    dynamic_file = values.get("dynamicConfigFile")
+    if dynamic_file is not None and WRITTEN_BY_SERVER.search(dynamic_file.value):
+        return None
+    for key, line in values.items():
+        if NUMBERED.fullmatch(key) and int(key.removeprefix("server.")) == sid and ";" in line.value:
+            client_address = line.value.split(";")[1]
+            host = client_address.rpartition(":")[0].strip("[] ")
+            return host if is_wildcard(host) else None
+    return None
 
 
 def own_line(values: Mapping[str, Property], ensemble: EnsembleConfig | None) -> tuple[Property, Member] | None:

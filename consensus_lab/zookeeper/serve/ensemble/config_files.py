@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import suppress
 from io import StringIO
 from pathlib import Path
 
@@ -24,6 +25,7 @@ from consensus_lab.zookeeper.serve.configuration.properties import (
     escaped,
     read_properties,
 )
+from consensus_lab.zookeeper.serve.ensemble.config import users_wildcard, with_dynamic
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.storage.snapshot_file import finish
@@ -96,9 +98,20 @@ class ConfigFiles:
             write_whole(backup, old_bytes.decode("latin-1"))  # Latin-1 preserves every byte
         # If this server's line has its address for clients, remove clientPort from zoo.cfg, or the two could disagree.
         me = membership.members.get(self._sid)
-        line_has_client_address = me is not None and me.client is not None
-        new_text = with_dynamic_file(old_text, dynamic_file, without_clients=line_has_client_address)
+        client = me.client if me is not None else None
+        new_text = with_dynamic_file(old_text, dynamic_file, without_clients=client is not None)
+        wildcard = self._users_wildcard()
+        if client is not None and wildcard is not None:
+            # A wildcard doesn't count in the dynamic file, so the user's stays here. Apache needs the port with it.
+            new_text += f"clientPort={client[1]}\nclientPortAddress={wildcard}\n"
         write_whole(self._path, new_text)
+
+    def _users_wildcard(self) -> str | None:
+        """Return the wildcard for clients that the user has written into the present files, if any."""
+        values = {item.key: item for item in read_properties(self._path)}
+        with suppress(BadInput):  # the dynamic file is gone, and is about to be replaced anyway
+            values = with_dynamic(values.values())
+        return users_wildcard(values, self._sid)
 
     def _has_belonged(self) -> bool:
         """Return whether this server was a member of an earlier active configuration.

@@ -329,7 +329,7 @@ def note_lost_data(folder: DataDir, *, autocreate: bool) -> bool:
     """Return whether this member has lost its data, and so must wait for a leader's tree before it may vote.
 
     The wait is recorded as the epoch -1 (NO_EPOCH) in the file currentEpoch, so that it outlasts a restart. It ends if
-    an operator declares the member new, or turns db.autocreate on. Raises DiskError or DamagedError.
+    an operator declares the member new, or no longer sets db.autocreate=false. Raises DiskError or DamagedError.
     """
     accepted_file = folder.snapshot_dir / ACCEPTED
     current_file = folder.snapshot_dir / CURRENT

@@ -49,9 +49,10 @@ from consensus_lab.zookeeper.quorum.replica import ClientService, Replica, Serve
 from consensus_lab.zookeeper.quorum.snapshots import SnapshotLimit
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.core_settings import core_settings
-from consensus_lab.zookeeper.serve.configuration.settings import listening_host
+from consensus_lab.zookeeper.serve.configuration.listening import Hosts, hosts_for_clients, is_wildcard
 from consensus_lab.zookeeper.serve.ensemble.bus import QuorumBus
 from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
+from consensus_lab.zookeeper.serve.ensemble.empty_start import EmptyStart
 from consensus_lab.zookeeper.serve.ensemble.files import (
     QuorumFiles,
     last_logged,
@@ -115,7 +116,8 @@ class Member(Standalone):
 
     def _load_data(self) -> Recovered:
         """Load the data, or start with an empty tree if the disk was lost, because a leader can supply the data."""
-        self._lacks_data = note_lost_data(self.folder, autocreate=self.settings.autocreate_database)
+        self._lacks_data = note_lost_data(self.folder, autocreate=self.settings.may_start_empty)
+        self._is_declared_new = self.folder.mark_of_the_new.exists()  # loading the data deletes that file
         if not self._lacks_data:
             return super()._load_data()
         # The base class's method also creates the object that writes snapshots, so it must be called. Its result is not
@@ -148,6 +150,15 @@ class Member(Standalone):
         """
         return self.learning_server(self.database, admit)
 
+    def _client_hosts(self, named: str | None, port: int) -> Hosts:
+        return self.client_hosts(self.ensemble.me, named, port)
+
+    def client_hosts(self, me: MemberLine, named: str | None, port: int) -> Hosts:
+        """Return the addresses for a client port in the active configuration. `me` is this server's line."""
+        lines = (me, *self.known.active.members.values())
+        all_hosts = [host for line in lines for host in line.hosts]
+        return hosts_for_clients(named, port, me.hosts, all_hosts)
+
     async def _start_processors(self, recovered: Recovered) -> None:
         """Create the process that runs the election and ZAB, connect it to the network and the disk, and start it."""
         history = self._read_history(recovered)
@@ -160,6 +171,9 @@ class Member(Standalone):
 
         self.progress = SyncProgress(self.process)
         self.bus = QuorumBus(self)
+        is_empty = current_epoch == 0 and history.last_processed == ZERO
+        if is_empty and self.settings.autocreate_database is None and not self._is_declared_new:
+            self.bus.empty_start = EmptyStart(self.bus.me, self.folder.mark_of_the_new)
         self.host: QuorumHost = QuorumHost(self.bus.me, self.process, self.bus, self._files, self._report())
         if points.rule_recorder:
             self.host.node = points.rule_recorder.recorded_node(self.host.node)
@@ -218,6 +232,8 @@ class Member(Standalone):
             f"{place.host}, quorum port {place.quorum_port}, election port {place.election_port}"
             for place in ensemble.me.places
         )
+        if ensemble.listen_everywhere:
+            ports += "; these ports listen on every address"
         members = listed(sorted(ensemble.membership.members))
         data = f"epoch {epoch}" if epoch >= 0 else "no data yet"
         LOG.info("ensemble: this is server %d (%s), with %s. The members: %s", ensemble.sid, ports, data, members)
@@ -752,8 +768,9 @@ class LiveHistory(ServerHistory):
 # A running server moves to its addresses in the active configuration whenever those change.
 #
 # A server that votes from now on also opens observerMasterPort. The secure port for clients is not a part of the
-# configuration, so it stays where zoo.cfg says, as with Apache. Open connections stay. If the new address for clients
-# is not available, the server logs an error, and keeps its followers and its vote. (Apache: QuorumPeer.processReconfig,
+# configuration, so it keeps its number, as with Apache. A client port whose address nobody has named leaves loopback or
+# returns to it when the members' hosts change. Open connections stay. If the new address for clients is not available,
+# the server logs an error, and keeps its followers and its vote. (Apache: QuorumPeer.processReconfig,
 # NIOServerCnxnFactory.reconfigure.)
 
 
@@ -765,6 +782,9 @@ class OwnAddresses:
         self._configuration = member.known.active  # the configuration that `look` saw last
         self._line = member.ensemble.me  # this server's server.N line, as of the latest move
         self._moving: asyncio.Task[None] | None = None
+        named = member.settings.client_port_address
+        self._named_host = named  # for the plain client port, as of the latest move
+        self._users_wildcard = named if named is not None and is_wildcard(named) else None
 
     def look(self) -> None:
         """Start to move if the active configuration has new addresses for this server."""
@@ -773,17 +793,15 @@ class OwnAddresses:
             return
         self._configuration = active
         old_line = self._line
-        new_line = active.members.get(self._member.server_id)
-        if new_line is not None and new_line != old_line:
-            self._line = new_line
-            self._moving = asyncio.create_task(self._move(old_line, new_line, self._moving))
+        self._line = active.members.get(self._member.server_id, old_line)
+        self._moving = asyncio.create_task(self._move(old_line, self._line, self._moving))
 
     async def _move(self, old: MemberLine, new: MemberLine, earlier_move: asyncio.Task[None] | None) -> None:
         """Listen at the new addresses, once an earlier move is finished."""
         if earlier_move is not None:
             await earlier_move
-        if new.client is not None and new.client != old.client:
-            await self._move_clients(*new.client)
+        for client_port in self._member.ports:
+            await self._move_clients(client_port, new)
 
         # Only voters listen on observerMasterPort, so a change of role opens or closes that port.
         observer_port_changes = self._member.ensemble.observer_port > 0 and new.observer != old.observer
@@ -793,26 +811,29 @@ class OwnAddresses:
             except ServeError as error:
                 self._member.fail(error)
 
-    async def _move_clients(self, host: str, port: int) -> None:
-        """Listen for clients at another address, unless the server already does because zoo.cfg names it."""
-        client_port = self._plain_client_port()
-        if client_port is None:
-            return
-        current_host, current_port = client_port.address
-        if listening_host(current_host) == listening_host(host) and current_port == port:
+    async def _move_clients(self, client_port: ClientPort, me: MemberLine) -> None:
+        """Move a port for clients to where it belongs in the active configuration, unless it is there already."""
+        named, port = self._named_address(client_port, me)
+        hosts = self._member.client_hosts(me, named, port)
+        if (hosts, port) == client_port.address:
             return
         try:
-            await client_port.move(listening_host(host), port)
-            LOG.info("network: clients now connect to %s:%d", host, port)
+            await client_port.move(hosts, port)
         except ServeError as error:
             LOG.error("network: %s", error)
 
-    def _plain_client_port(self) -> ClientPort | None:
-        """Return the port that zoo.cfg calls clientPort, if the server has one."""
-        for client_port in self._member.ports:
-            if not client_port.secure:
-                return client_port
-        return None
+    def _named_address(self, client_port: ClientPort, me: MemberLine) -> tuple[str | None, int]:
+        """Return the host that the user has named for a client port, if any, and the number that the port must have."""
+        settings = self._member.settings
+        _, current_port = client_port.address
+        if client_port.secure:
+            return settings.secure_client_port_address, current_port
+        if me.client is not None:
+            host, port = me.client
+            # A wildcard in the line counts only if the user has written one into this server's own files.
+            self._named_host = self._users_wildcard if is_wildcard(host) else host
+            return self._named_host, port
+        return self._named_host, current_port
 
     async def stop(self) -> None:
         """Wait until a move in progress is finished."""

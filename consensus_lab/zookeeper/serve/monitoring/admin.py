@@ -1,6 +1,6 @@
 """The admin server: answers GET /commands/NAME in Apache's JSON, and takes and restores snapshots.
 
-Snapshots are only for users that have all rights on the root. (Apache: server/admin/Commands.java,
+Snapshots are only for the superuser, because they bypass every ACL. (Apache: server/admin/Commands.java,
 JettyAdminServer.java, JsonOutputter.java.)
 """
 
@@ -11,7 +11,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from consensus_lab.zookeeper.core.authority import Authority
+from consensus_lab.zookeeper.core.acl import SUPER
 from consensus_lab.zookeeper.core.snapshot import SnapshotError
 from consensus_lab.zookeeper.serve.configuration.config import shown_value
 from consensus_lab.zookeeper.serve.errors import ServeError
@@ -21,7 +21,6 @@ from consensus_lab.zookeeper.serve.monitoring.four_letter import NOT_SERVING
 from consensus_lab.zookeeper.serve.monitoring.http import Request, Response
 from consensus_lab.zookeeper.serve.monitoring.java_text import hexadecimal, json_text
 from consensus_lab.zookeeper.serve.monitoring.statistics import Facts
-from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import Id
 
 if TYPE_CHECKING:
@@ -95,7 +94,10 @@ class AdminServer:
         return json_response(name, facts or {})
 
     def _authorize(self, request: Request) -> None:
-        """Check that the user in the Authorization header has all rights on the root (Commands.handleAuthorization)."""
+        """Check that the user in the Authorization header is the superuser, unless skipACL has turned all ACLs off.
+
+        Apache's server asks only for all rights on the root, which everybody has by default.
+        """
         header = request.headers.get("authorization")
         if header is None:
             raise CommandRefused(401, "Auth info is missing for the command")
@@ -108,15 +110,8 @@ class AdminServer:
             identities = tuple(provider.authenticate((client_ip,), credentials.encode()))
         if not identities:
             raise CommandRefused(401, "Not authenticated")
-
-        tree = self._server.tree
-        root = tree.nodes.get("/")
-        if root is None:
-            raise CommandRefused(403, "Not authorized")
-        authority = Authority(settings)
-        for bit in range(Perms.ALL.bit_length()):  # each permission is one bit
-            if not authority.allows(tree.acls[root.acl], 1 << bit, identities):
-                raise CommandRefused(403, "Not authorized")
+        if SUPER not in identities and not settings.skip_acl:
+            raise CommandRefused(403, "Not authorized: this command is only for the superuser")
 
     def _check_allowed(self, name: str, request: Request) -> None:
         """Refuse a snapshot or a restore that is turned off, and a second one within admin.rateLimiterIntervalInMS.

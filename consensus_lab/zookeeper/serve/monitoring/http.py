@@ -14,6 +14,7 @@ from functools import partial
 from http import HTTPStatus
 from urllib.parse import parse_qsl, unquote, urlsplit
 
+from consensus_lab.zookeeper.serve.configuration.listening import Hosts
 from consensus_lab.zookeeper.serve.security.tls import open_port
 
 BACKLOG = 100
@@ -51,7 +52,7 @@ Handler = Callable[[Request], Awaitable[Response]]
 async def serve_http(
     key: str,
     handler: Handler,
-    address: tuple[str, int],
+    address: tuple[Hosts, int],
     tls: ssl.SSLContext | None = None,
     plain: bool = False,
     max_body_size: int = 0,

@@ -87,6 +87,10 @@ class LogEnsemble(LocalEnsemble):
         has_never_started = (home / "data" / FIRST_START).exists()
         return not self._has_data(home) and not has_never_started
 
+    def _must_stay_down(self, home: Path) -> bool:
+        # The library's Raft can take such a server back, and a user's own log may be able to.
+        return "multi-paxos" in self.options and self._has_lost_disk(home)
+
     def _effect_of_lost_disk(self) -> str:
         if "raft" in self.options:
             return (

@@ -20,6 +20,7 @@ from weakref import WeakSet
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode_file
 from consensus_lab.zookeeper.serve.configuration.config import Config
+from consensus_lab.zookeeper.serve.configuration.listening import Hosts, described, is_wildcard
 from consensus_lab.zookeeper.serve.configuration.settings import Settings, TlsSettings, listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError, StoreError
 from consensus_lab.zookeeper.serve.log import LOG
@@ -411,12 +412,12 @@ class UnifiedPort(Listener):
     """A port for clients with and without TLS. It creates a protocol for each connection, behind TLS if necessary."""
 
     def __init__(
-        self, host: str | None, port: int, backlog: int, protocol: Callable[[], asyncio.Protocol], tls: ssl.SSLContext
+        self, hosts: Hosts, port: int, backlog: int, protocol: Callable[[], asyncio.Protocol], tls: ssl.SSLContext
     ) -> None:
         self._make_protocol = protocol
         self._tls = tls
         self._opening_tasks: set[asyncio.Task[None]] = set()
-        super().__init__([host], port, backlog, self._start_opening)
+        super().__init__([listening_host(host) for host in hosts], port, backlog, self._start_opening)
 
     def close(self) -> None:
         """Close the port, and the connections that have no protocol yet."""
@@ -472,7 +473,7 @@ def listening_socket(host: str | None, port: int, backlog: int) -> socket.socket
 async def open_port(
     key: str,
     protocol: Callable[[], asyncio.Protocol],
-    address: tuple[str | None, int],
+    address: tuple[Hosts, int],
     backlog: int,
     tls: ssl.SSLContext | None,
     *,
@@ -482,11 +483,11 @@ async def open_port(
 
     Raises ListenError, whose message names `key`, the port's setting in zoo.cfg.
     """
-    configured_host, port = address
-    host = listening_host(configured_host)
+    hosts, port = address
     try:
         if tls is not None and plain:
-            return UnifiedPort(host, port, backlog, protocol, tls)
-        return await asyncio.get_running_loop().create_server(protocol, host, port, backlog=backlog, ssl=tls)
+            return UnifiedPort(hosts, port, backlog, protocol, tls)
+        bound_hosts = None if is_wildcard(hosts[0]) else hosts
+        return await asyncio.get_running_loop().create_server(protocol, bound_hosts, port, backlog=backlog, ssl=tls)
     except OSError as error:
-        raise ListenError(key, configured_host, port, error) from error
+        raise ListenError(key, described(hosts), port, error) from error

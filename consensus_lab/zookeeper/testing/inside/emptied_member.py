@@ -130,8 +130,8 @@ class EmptiedMember(Member):
         self.stats.reset()
         try:
             for port in self.ports:
-                host, number = port.address if port.secure else (HOST, client_port)
-                await port.move(host, number)
+                hosts, number = port.address if port.secure else ((HOST,), client_port)
+                await port.move(hosts, number)
         except ServeError:
             return False
         return True

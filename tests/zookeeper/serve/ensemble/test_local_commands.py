@@ -6,8 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.language.bad_input import BadInput
+from consensus_lab.zookeeper.serve.event_files import line_of
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, JOURNAL, LogEnsemble
+from consensus_lab.zookeeper.teaching.recordings.recording import refuse_other_file
 from tests.zookeeper.serve.reserved_ports import release_ports  # noqa: F401
 
 
@@ -38,14 +41,56 @@ def test_a_command_without_effect_says_why(
     assert output == [f"server 3 is {state}: nothing to {word}"]
 
 
-def test_another_size_on_the_same_folder_gets_a_warning(tmp_path: Path) -> None:
+def test_another_size_on_the_same_folder_is_refused(tmp_path: Path) -> None:
     output: list[str] = []
     prepared(tmp_path, 3, output)
     prepared(tmp_path, 3, output)
     assert not output
-    prepared(tmp_path, 1, output)
-    assert len(output) == 1
-    assert "holds the data of 3 servers, and this ensemble has 1" in output[0]
+    before = (tmp_path / "server1" / "zoo.cfg").read_bytes()
+    with pytest.raises(BadInput, match="holds the data of 3 servers, and this ensemble has 1"):
+        prepared(tmp_path, 1, output)
+    assert (tmp_path / "server1" / "zoo.cfg").read_bytes() == before
+
+
+def test_the_users_own_files_in_the_folder_are_kept(tmp_path: Path) -> None:
+    (tmp_path / "server1").mkdir()
+    files = [tmp_path / name for name in ("server1/requests-monday.jsonl", "rules.json", "server1/zoo.cfg")]
+    for file in files:
+        file.write_text("mine")
+    ensemble = LocalEnsemble(tmp_path, 1)
+    with pytest.raises(BadInput, match=r"rules\.json was not written by this command"):
+        ensemble.use_rules([])
+    with pytest.raises(BadInput, match=r"zoo\.cfg was not written by this command"):
+        ensemble.prepare()
+    files.pop().rename(tmp_path / "zoo.cfg")
+    ensemble.prepare()
+    assert [file.read_text() for file in (*files, tmp_path / "zoo.cfg")] == ["mine"] * 3
+
+
+def test_a_server_of_multi_paxos_that_has_lost_its_journal_stays_down(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    started: list[int] = []
+    monkeypatch.setattr(ServerProcess, "start", lambda server: started.append(server.sid))
+    for sid in (1, 3):
+        (tmp_path / f"server{sid}" / "data").mkdir(parents=True)
+        (tmp_path / f"server{sid}" / "data" / JOURNAL).touch()
+    output: list[str] = []
+    ensemble = LogEnsemble(tmp_path, 3, options=["multi-paxos"], say=output.append)
+    ensemble.prepare()
+    ensemble.start()
+    asyncio.run(ensemble.obey(["start", "2"]))
+    assert started == [1, 3]
+    assert "so server 2 stays down" in output[-1]
+
+
+def test_events_are_appended_only_to_a_recording(tmp_path: Path) -> None:
+    file = tmp_path / "notes.txt"
+    file.write_bytes(line_of(["up", "n1"]))
+    refuse_other_file(file)
+    file.write_text("my notes")
+    with pytest.raises(BadInput, match="is not a server's recording"):
+        refuse_other_file(file)
 
 
 @pytest.mark.parametrize("deleted", ["server2", "server2/data"])

@@ -46,6 +46,8 @@ def test_a_server_opens_the_port_for_observers_when_it_begins_to_vote() -> None:
         known: Any = KnownMembers(members(1, 2))
         ensemble = SimpleNamespace(me=known.active.members[9], observer_port=PORT)
         server: Any = SimpleNamespace(known=known, ensemble=ensemble, server_id=9, bus=SimpleNamespace(move=move))
+        server.settings = SimpleNamespace(client_port_address=None)
+        server.ports = []
         addresses = OwnAddresses(server)
         known.configured = read_membership([("server.9", "host9:1:2"), *((f"server.{sid}", "x:1:2") for sid in (1, 2))])
         addresses.look()

@@ -13,6 +13,7 @@ from click.testing import CliRunner
 
 from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.cli import main
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.on_log.server import RECENT
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.serve.on_log.ensemble import LogEnsemble
@@ -206,9 +207,8 @@ def test_what_cannot_run_is_refused_before_a_server_starts(own: Path, options: s
 
 
 @pytest.mark.parametrize(("kind", "file"), [(LogEnsemble, "version-2/log.1"), (LocalEnsemble, "journal")])
-def test_data_of_the_other_kind_of_ensemble_is_warned_of(tmp_path: Path, kind: type[LocalEnsemble], file: str) -> None:
+def test_data_of_the_other_kind_of_ensemble_is_refused(tmp_path: Path, kind: type[LocalEnsemble], file: str) -> None:
     (tmp_path / "server1/data/version-2").mkdir(parents=True)
     (tmp_path / "server1/data" / file).touch()
-    said: list[str] = []
-    kind(tmp_path, 3, say=said.append).prepare()
-    assert [line.endswith("--log, which this one cannot read") for line in said] == [True]
+    with pytest.raises(BadInput, match="--log, which this one cannot read"):
+        kind(tmp_path, 3).prepare()
