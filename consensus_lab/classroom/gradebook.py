@@ -184,7 +184,7 @@ class Gradebook:
         writer = csv.writer(output, lineterminator="\n")
         writer.writerow([spreadsheet_cell(heading) for heading in self.headings])
 
-        marked_accounts: list[str] = []
+        marks: dict[str, str] = {}  # by account
         held_back: list[HeldBack] = []
         omissions: list[str] = []
         for row in sorted(results, key=lambda row: row["student"]):
@@ -202,20 +202,22 @@ class Gradebook:
                     row["held_back"] = True
                     continue
                 writer.writerow([spreadsheet_cell(cell) for cell in (*self.cells[account], mark)])
-                marked_accounts.append(account)
-        return Upload(output.getvalue(), self._notes(lesson, marked_accounts) + omissions, held_back)
+                marks[account] = mark
+        return Upload(output.getvalue(), self._notes(lesson, marks) + omissions, held_back)
 
     def _name_of(self, account: str) -> str:
         return self.participants[account].name if self.worksheet else self.cells[account][0]
 
-    def _notes(self, lesson: str, marked_accounts: list[str]) -> list[str]:
+    def _notes(self, lesson: str, marks: dict[str, str]) -> list[str]:
         """Tell the teacher how many marks the file has, how they are scaled, and which of them Moodle may skip."""
         sentence = 'grades for {lesson} written to the column "{column}": {count}'
-        notes = [tr(sentence, column=self.headings[-1], count=len(marked_accounts), lesson=lesson or "-")]
+        notes = [tr(sentence, column=self.headings[-1], count=len(marks), lesson=lesson or "-")]
         notes.append(tr("they are scaled to the assignment's maximum of {maximum:g}", maximum=self.maximum))
         if self.worksheet:
-            notes += self.worksheet.warnings([self.participants[account] for account in marked_accounts])
-        elif marked_accounts:
+            # It doesn't matter if Moodle skips a grade that it already has.
+            new = [account for account, mark in marks.items() if not _is_same(self.grades[account], mark)]
+            notes += self.worksheet.warnings([self.participants[account] for account in new])
+        elif marks:
             notes.append(tr(CHANGED_SINCE_EXPORT))
         return notes
 
@@ -228,11 +230,14 @@ class Gradebook:
 
 
 def _would_change(grade: str, mark: str) -> bool:
-    """Whether a cell has a grade other than this mark. 60 and 60,00 are the same, and a dash is no grade."""
-    if not letters(grade):
-        return False
+    """Whether a cell has a grade other than this mark. A dash is no grade."""
+    return bool(letters(grade)) and not _is_same(grade, mark)
+
+
+def _is_same(grade: str, mark: str) -> bool:
+    """Compare a cell with a mark by their values, so that 60 and 60,00 are both 60.00."""
     number = number_in(grade)
-    return number is None or f"{number:.2f}" != mark
+    return number is not None and f"{number:.2f}" == mark
 
 
 def _is_excuse(grade: str) -> bool:

@@ -57,7 +57,7 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import read_text, whole_number
 from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
 from consensus_lab.sweep.assigned import by_student
-from consensus_lab.sweep.class_page import class_page
+from consensus_lab.sweep.class_page import PageInterrupted, class_page
 from consensus_lab.sweep.class_summary import class_lines
 from consensus_lab.sweep.feedback import write_feedback, write_feedback_archive
 from consensus_lab.sweep.kinds import BOUNDS, common_row
@@ -358,7 +358,7 @@ def report_on_class(graded: GradedClass, options: dict[str, Any]) -> ExitCode:
         try:
             write_class_files(graded, options)
             return exit_code_of(sweep)
-        except KeyboardInterrupt:  # The examples on the page take a while.
+        except PageInterrupted:
             sweep.interrupted = True
     write_partial_reports(sweep, options)
     if sweep.interrupted and not options["resume"]:

@@ -31,6 +31,10 @@ IDENTIFYING_WORD = re.compile(r"[^\W\d_][^\W_]+|\d{4,}|[一-鿿]")
 small number identifies nobody, because it occurs in any program."""
 
 
+class PageInterrupted(Exception):
+    """The user has pressed Ctrl-C while the examples were being graded."""
+
+
 class Attempt(NamedTuple):
     """One student's result in one exercise."""
 
@@ -41,8 +45,8 @@ class Attempt(NamedTuple):
 def class_page(sweep: Sweep, submissions: Submissions, runs: Path, outputs: Outputs) -> str:
     """Return an HTML page on what a class got wrong, from the results of grading its `submissions`.
 
-    The example runs that the page mentions are written into the folder `runs`. Raises BadInput, and passes
-    Ctrl-C on as KeyboardInterrupt.
+    The example runs that the page mentions are written into the folder `runs`. Raises BadInput, and
+    PageInterrupted after Ctrl-C.
     """
     rows = sorted(sweep.tally.rows, key=lambda row: row["student"])
     frequent_failures = sorted(_group_by_failure(rows), key=len, reverse=True)[:MAX_FAILURES]
@@ -150,7 +154,7 @@ def _make_examples(
 
     regrading = Sweep(sweep.work, sweep.engine).run(list(copies.values()), batch=1)
     if regrading.interrupted:
-        raise KeyboardInterrupt
+        raise PageInterrupted
     # A row has a "message" only if the selected test has failed with the anonymous copy, too.
     results_that_fail_again = {row["student"]: row for row in regrading.tally.rows if "message" in row}
 

@@ -289,6 +289,13 @@ def test_a_locked_grade_is_named_and_counted_if_it_gets_a_mark(language):
     assert "remove the lock" in lines[4]
 
 
+def test_nobody_is_named_for_a_grade_that_moodle_already_has():
+    columns = columns_of("fr")
+    columns["grade"][2] = "25,00"
+    columns["modified"][2] = FRENCH_DATE
+    assert named_in(uploaded(saved(columns))[1]) == []
+
+
 def test_an_unknown_word_is_quoted_and_not_guessed():
     columns = columns_of("invented")
     columns["changeable"][2] = "Nop"
