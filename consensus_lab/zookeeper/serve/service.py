@@ -606,6 +606,9 @@ class ClientPort:
         )
         self.address = (hosts, port)  # as requested, so the port may be 0, which means any free port
         self.port: int = self._server.sockets[0].getsockname()[1]  # the port that is really used
+
+    def log_address(self) -> None:
+        hosts, _ = self.address
         name = "secure client port" if self.secure else "client port"
         LOG.info("network: %s %d on %s", name, self.port, reach(hosts, self.address_key))
 

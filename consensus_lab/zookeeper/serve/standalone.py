@@ -252,6 +252,7 @@ class Standalone:
                 client_port.address_key = f"server.{me.sid}"
             await client_port.move(self._client_hosts(address, port), port)
             self.ports.append(client_port)
+            client_port.log_address()
         if not self.ports:
             LOG.warning("network: neither clientPort nor secureClientPort is set, so no client can connect")
 

@@ -819,6 +819,7 @@ class OwnAddresses:
             return
         try:
             await client_port.move(hosts, port)
+            client_port.log_address()
         except ServeError as error:
             LOG.error("network: %s", error)
 
