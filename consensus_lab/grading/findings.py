@@ -306,7 +306,8 @@ def _of_plain_assert(message: str) -> str:
     """Keep what pytest says of an `assert` and of its operands, but not how it has found each object on the way."""
     lines = []
     for line in message.split("\n"):
-        if not PYTEST_DETAIL.match(line):
+        is_padding = line.isspace()
+        if not is_padding and not PYTEST_DETAIL.match(line):
             lines.append(PYTEST_OPERAND.sub(r"  \1 ", OBJECT.sub(r"\1", line)))
     return "\n".join(lines)
 
