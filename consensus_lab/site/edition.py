@@ -20,7 +20,7 @@ from consensus_lab.installation import install_command
 from consensus_lab.language.catalogue import ENGLISH, translations
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.site import handouts
+from consensus_lab.site import handouts, linked_files
 from consensus_lab.site.bundles import bundles_of, joined
 from consensus_lab.site.cache.store import Made, Part, Product
 from consensus_lab.site.figures import FOLDER, STYLE, file_stem, legend_script, style_sheet
@@ -39,7 +39,6 @@ from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.repository import with_address
 from consensus_lab.site.search import search_settings, with_search_terms
 from consensus_lab.site.sources import BuildFailed, described, metadata_of, read_page, read_yaml, with_entry
-from consensus_lab.site.workbench import data
 
 CHINESE = "zh"
 ENGLISH_ONLY = "This page is not translated yet. Here is the English one."
@@ -223,7 +222,7 @@ class Edition:
             if path == slides_file_of(name):
                 return [self._lecture_part(page)]
         for page, lesson in self._lessons.items():
-            if path.startswith(f"{data.FOLDER}/{lesson.name}."):
+            if path.startswith(f"{linked_files.FOLDER}/{lesson.name}."):
                 return self._lesson_parts(page)
         for story in scenario_files():  # Most files belong to a story, which is found without reading every page.
             if path.startswith(f"{FOLDER}/{file_stem(story)}."):
@@ -246,6 +245,23 @@ class Edition:
                     _write_files(folder, get(part).files.items())
                     written.add(part)
         _write_files(folder, [(path, make()) for path, make in self.generated_files(get).items()])
+        for page, lesson in self._lessons.items():
+            if not self._is_left_out(page):
+                for path, name in linked_files.linked_files(lesson).items():
+                    (folder / path).parent.mkdir(parents=True, exist_ok=True)
+                    (folder / path).write_bytes(linked_files.contents_of(lesson, name))
+
+    def paths_of_linked_files(self, page: str) -> list[str]:
+        """Return the files that a lesson's page links to. Any other page has none."""
+        return list(linked_files.linked_files(self._lessons[page])) if page in self._lessons else []
+
+    def linked_file(self, path: str) -> bytes | None:
+        """Return the file with this path if a lesson's page links to it, or else None."""
+        for lesson in self._lessons.values():
+            if path.startswith(f"{linked_files.FOLDER}/{lesson.name}/"):
+                name = linked_files.linked_files(lesson).get(path)
+                return linked_files.contents_of(lesson, name) if name else None
+        return None
 
     def generated_files(self, get: Get) -> dict[str, Callable[[], str]]:
         """Return a function that makes each of the files that belong to no single page, by the file's path."""

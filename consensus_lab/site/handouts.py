@@ -14,6 +14,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.chapters import address_of
 from consensus_lab.site.figures import anchor
+from consensus_lab.site.linked_files import with_file_links
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
@@ -281,7 +282,7 @@ def moved_anchors(lesson: Lesson) -> Mapping[str, str]:
 def hints(lesson: Lesson) -> str:
     """Return the lesson's hints in Markdown, each in a box of its own that is closed at first."""
     # In hints.md, each exercise has a heading "## ", and each of its hints a heading "### ".
-    all_hints = lesson.read(lesson.in_my_language("hints.md"))
+    all_hints = with_file_links(lesson, lesson.read(lesson.in_my_language("hints.md")))
     parts: list[str] = []
     for exercise in re.split(r"^## ", all_hints, flags=re.MULTILINE)[1:]:
         name, _, text = exercise.partition("\n")
@@ -306,8 +307,8 @@ def whole_handout(lesson: Lesson) -> str:
     # A guide is a further handout, such as raft.md. Skip its translations, such as raft.zh.md, which have two dots.
     guides = [name.removesuffix(".md") for name in lesson.guides if name.count(".") == 1]
     if not guides:
-        return lesson.read(lesson.in_my_language("README.md"))
-    return "\n\n".join(_section(lesson, name, guides) for name in ("README", *guides))
+        return with_file_links(lesson, lesson.read(lesson.in_my_language("README.md")))
+    return with_file_links(lesson, "\n\n".join(_section(lesson, name, guides) for name in ("README", *guides)))
 
 
 def _section(lesson: Lesson, name: str, guides: list[str]) -> str:

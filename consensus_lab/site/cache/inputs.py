@@ -14,7 +14,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.grading.lessons import HOMES
+from consensus_lab.grading.lessons import HOMES, Lesson
 from consensus_lab.grading.originals import ORIGINALS
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.catalogue import languages
@@ -145,10 +145,16 @@ def input_files(contents: Contents) -> Iterator[File]:
         for file in _files_in_sources(contents.sources):
             yield file if file.group is Group.PAGES else file._replace(group=Group.TEACHERS)
 
-    in_lessons = [file for folder in contents.lessons for file in sorted(folder.glob("*.*"))]
-    for place in (*(file for file in in_lessons if file.suffix in LESSON_SUFFIXES), *map(Path, contents.lectures)):
+    in_lessons = [file for folder in contents.lessons for file in _files_of_own_lesson(folder)]
+    for place in (*in_lessons, *map(Path, contents.lectures)):
         for path, status in _files_in(place):
             yield File(path, Group.TEACHERS, status.st_mtime_ns, status.st_size)
+
+
+def _files_of_own_lesson(folder: Path) -> list[Path]:
+    """Return a lesson's code and texts, and its pictures and data as far as students get them."""
+    files = {file for file in folder.glob("*.*") if file.suffix in LESSON_SUFFIXES}
+    return sorted(files | {folder / name for name in Lesson(folder, own=True).files})
 
 
 def _files_in_sources(sources: Path) -> Iterator[File]:

@@ -20,6 +20,7 @@ from wsgiref.types import StartResponse, WSGIEnvironment
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.language.typed_commands import START_OF_A_COMMAND, program_to_type
+from consensus_lab.site import linked_files
 from consensus_lab.site.edition import COPIED_FOLDERS, folder_name, languages_of
 from consensus_lab.site.publishing import on_demand
 from consensus_lab.site.publishing.fetched import editor_files, font_files, python_files
@@ -119,14 +120,16 @@ class Application:
         for file in self._static_files(language, path):
             if suffix != ".md" and os.path.isfile(file):
                 return _file_reply(file)
-        if suffix in (".html", ""):
+        is_of_lesson = path.startswith(f"{linked_files.FOLDER}/")  # A handout may link to a file of any kind.
+        if suffix in (".html", "") and not is_of_lesson:
             return self._page(language, path.removesuffix(".html"))
         if path == "sitemap.xml":
             return Reply(EMPTY_SITEMAP, suffix)
         if path == on_demand.SEARCH_INDEX:
             return Reply(self._preview.search_index(language), suffix)
-        text = self._preview.file(language, path) if suffix in (".js", ".css", ".svg", ".txt") else None
-        return NOT_FOUND if text is None else Reply(text, suffix)
+        may_be_made = is_of_lesson or suffix in (".js", ".css", ".svg", ".txt")
+        body = self._preview.file(language, path) if may_be_made else None
+        return NOT_FOUND if body is None else Reply(body, suffix.lower())
 
     def _static_files(self, language: str, path: str) -> list[Path]:
         """Return the places from which a build would copy a file unchanged."""

@@ -133,10 +133,13 @@ def not_found(contents: Contents, root: str) -> str:
 # -- other files -------------------------------------------------------------------------------------------------------
 
 
-def file_of(contents: Contents, inputs: Inputs, language: str, path: str) -> str | None:
+def file_of(contents: Contents, inputs: Inputs, language: str, path: str) -> str | bytes | None:
     """Return a file that the build would write beside the pages, or None if there is no such file. Raises BadInput."""
     switch_to(language)
     edition = _edition(contents, language, inputs.version)
+    linked_file = edition.linked_file(path)
+    if linked_file is not None:
+        return linked_file
     parts = Parts(inputs)
     # The translations for figures that have not arrived yet are left out. The page fetches them with those figures.
     generated = edition.generated_files(lambda part: parts.cached(part) or Made())

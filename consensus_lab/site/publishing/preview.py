@@ -108,10 +108,10 @@ class Preview(AbstractContextManager["Preview"]):
         """Return the page for an address that leads nowhere. `root` is the path of the home page's folder."""
         return self._with_crew(lambda crew, inputs: crew.front.call(on_demand.not_found, self.contents, root))
 
-    def file(self, language: str, path: str) -> str | None:
+    def file(self, language: str, path: str) -> str | bytes | None:
         """Return a file of a figure, a lecture or a lesson, or None if there is no such file."""
 
-        def make(crew: Crew, inputs: Inputs) -> str | None:
+        def make(crew: Crew, inputs: Inputs) -> str | bytes | None:
             return crew.front.call(on_demand.file_of, self.contents, inputs, language, path)
 
         return self._with_crew(make)

@@ -68,12 +68,17 @@ class Renderer:
                 self.files.append(File(path, None, str(site_dir), self.config.use_directory_urls))
         self.menu = get_navigation(self.files, self.config)
         self.templates = self.config.theme.get_env()
+        self._edition = edition
 
     def html_of(self, name: str, markdown: str, *, for_search: bool = False) -> str:
         """Return the HTML of a page. With `for_search`, only add the page to the search index, and return ""."""
         from mkdocs.commands.build import get_context
+        from mkdocs.structure.files import File
 
         config = self.config
+        for path in self._edition.paths_of_linked_files(name):
+            if path not in self.files.src_uris:
+                self.files.append(File(path, None, config.site_dir, config.use_directory_urls))
         file = self.files.src_uris[f"{name}.md"]
         page = file.page
         assert page is not None

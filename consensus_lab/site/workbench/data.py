@@ -23,7 +23,8 @@ from consensus_lab.migrations.starts import STARTS
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
-from consensus_lab.site.workbench.own_solutions import solved_exercises, withholds_solution
+from consensus_lab.site.linked_files import FOLDER, with_file_links
+from consensus_lab.site.workbench.own_solutions import published_modules, solved_exercises, withholds_solution
 from consensus_lab.steps.earlier_work import filler_of
 from consensus_lab.steps.files import Step, steps_of
 from consensus_lab.steps.first_stages import opens_with_first_stage
@@ -33,7 +34,6 @@ from consensus_lab.steps.searchable import can_search
 from consensus_lab.work.assignments import tasks_of
 from consensus_lab.work.unit_progress import units_of
 
-FOLDER = "work"
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
 """The kinds of exercises that can be answered by clicks, by the name of their base class."""
 
@@ -99,7 +99,7 @@ def outline_of(lesson: Lesson) -> dict[str, Any]:
     return {
         "exercises": [[exercise.name, exercise.rule, exercise.extra] for exercise in lesson.exercises],
         "needed_by_tests": {exercise.name: lesson.needed_by_tests(exercise.name) for exercise in lesson.exercises},
-        "modules": lesson.modules,
+        "modules": published_modules(lesson),
     }
 
 
@@ -163,7 +163,8 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
     for hint in lesson.hints(exercise):
         heading, _, body = hint.partition("\n")
         title = heading.partition(" {#")[0]  # without its anchor
-        hints.append({"title": title, "part": part_of_hint(hint), "html": as_html(body, "hint")})
+        html = as_html(with_file_links(lesson, body), "hint")
+        hints.append({"title": title, "part": part_of_hint(hint), "html": html})
     return {
         "name": exercise.name,
         "rules": exercise.rules,

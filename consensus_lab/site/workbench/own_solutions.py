@@ -80,6 +80,12 @@ def _solved_by_teacher(lesson: Lesson) -> list[Exercise]:
     return [exercise for exercise in written if not _is_from_course(lesson, exercise)]
 
 
+def published_modules(lesson: Lesson) -> list[str]:
+    """Return the lesson's further Python files that students get. A teacher's hidden tests are not among them."""
+    handed_out = lesson.files
+    return [name for name in lesson.modules if name in handed_out]
+
+
 def private_explanations(lesson: Lesson) -> set[str]:
     """Return the paragraphs that explain a teacher's solutions, in the form in which a catalog would translate them."""
     paragraphs: set[str] = set()
@@ -131,5 +137,5 @@ def notes_on_solutions(on_site: Iterable[Lesson], published: Sequence[str]) -> I
             f"Your solutions to {lesson.name} ({which}) are withheld. To publish them, add {OPTION} {lesson.name}, "
             f"or list the lesson under {SETTING} in site/mkdocs.yml."
         )
-        if lesson.modules:
-            yield f"The tests run in the browser, so students can read what those use: {', '.join(lesson.modules)}."
+        if modules := published_modules(lesson):
+            yield f"The tests run in the browser, so students can read what those use: {', '.join(modules)}."

@@ -2,6 +2,7 @@
 
 import gzip
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -10,6 +11,8 @@ from bs4 import BeautifulSoup
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.site import laboratory
 from consensus_lab.site.book.steps import unfold_steps
+from consensus_lab.site.edition import Edition
+from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.course_solutions import COURSE_SOLUTIONS
 from consensus_lab.site.workbench.own_solutions import (
@@ -38,6 +41,8 @@ class Quorum:
     def size(self, nodes: int) -> int:
         return nodes // 2 + 1  # private_added
 '''
+UNTIDY_FILES = ("hidden.py", "solution copy.py", "#solution.py#", "grades.csv", "notes.md", "pictures/exam.png")
+PICTURE = b"\x89PNG\r\n\xff"
 BUILD = """
 import sys
 from consensus_lab.site.__main__ import main
@@ -121,6 +126,17 @@ def test_a_lesson_inside_an_installed_protocol_gives_away_no_more_than_its_own_f
     assert not names & {"solution.py", "solution_2.py", "wrong_answers.py"}
 
 
+def test_the_local_server_has_only_those_files_of_a_lesson_that_a_handout_may_link_to(tmp_path):
+    folder = copy_lesson(find_lesson("ping"), tmp_path / "30_mine")
+    for name in ("votes.png", "exam.png"):
+        (folder / name).write_bytes(PICTURE)
+    append(folder / "README.md", "\n![Votes](votes.png) [The answer](solution.py) `![An example](exam.png)`\n")
+    edition = Edition(Contents(lessons=(folder,)))
+    assert edition.paths_of_linked_files("lesson-mine") == ["work/30_mine/votes.png"]
+    found = [edition.linked_file(f"work/30_mine/{name}") for name in ("votes.png", "exam.png", "solution.py")]
+    assert found == [PICTURE, None, None]
+
+
 @pytest.fixture
 def clone(tmp_path: Path) -> Checkout:
     """A teacher's clone with work of her own in three places: beside it, in lessons/, and in one of our lessons."""
@@ -129,6 +145,13 @@ def clone(tmp_path: Path) -> Checkout:
         command(tmp_path, "new", "lesson", name)
         [folder] = tmp_path.glob(f"*_{name}")
         replace(folder / "solution.py", "ctx.reply(Vote())", f"ctx.reply(Vote())  # private_{name}")
+        (folder / "pictures").mkdir()
+        for file in UNTIDY_FILES:
+            (folder / file).write_text("# private_file\n", "utf-8")
+        (folder / "pictures" / "two votes.png").write_bytes(PICTURE)
+        (folder / "reading.md").write_text("# Further reading\n", "utf-8")
+        append(folder / "README.md", "\n![Votes](pictures/two%20votes.png), and see [the hints](hints.md).\n")
+        append(folder / "hints.md", "\nSee [this text](reading.md).\n")
     inside = folder.rename(clone.folder / "lessons" / "40_inside")
     replace(inside / "exercise.py", folder.name, inside.name)
 
@@ -163,7 +186,15 @@ def test_no_byte_of_the_site_has_her_solutions_except_while_she_publishes_them(c
     for lesson in ("00_ping", "01_beside", "40_inside"):
         assert f"are withheld. To publish them, add --publish-solutions {lesson}" in said
     assert not files_with("private_beside", public) | files_with("private_inside", public)
-    assert not files_with("private_added", public)
+    assert not files_with("private_added", public) | files_with("private_file", public)
+    assert not files_with("hidden.py", public)
+    for lesson in ("01_beside", "40_inside"):
+        assert re.search(rf"{lesson}.*grades\.csv", said)
+        for edition in (public, public / "zh"):
+            picture = f"work/{lesson}/pictures/two_20_votes.png"
+            assert (edition / picture).read_bytes() == PICTURE
+            assert f'src="{picture}"' in (edition / f"lesson-{lesson[3:]}.html").read_text("utf-8")
+            assert f"work/{lesson}/reading.md.txt" in (edition / "work" / f"{lesson}.js").read_text("utf-8")
     assert not list(public.rglob("step.01_beside.*.rule.js"))
     assert "send_request" in (public / "work" / "00_ping.solutions.js").read_text("utf-8")
     assert "laboratory/lesson-01_beside.tgz" in files_with("class VotingServer", public)
