@@ -8,6 +8,8 @@ from functools import partial
 from pathlib import Path
 
 from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.authoring.readiness import require_ready
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.build import build, notes_on_lessons, require_tools
 from consensus_lab.site.handouts import own_lessons
@@ -28,6 +30,7 @@ def main(arguments: list[str]) -> int:
         require_tools(SOURCES)
         teachers_lessons = own_lessons(parsed.lesson)
         published = lessons_to_publish(parsed.publish_solutions, teachers_lessons, SOURCES)
+        require_ready([*lessons(), *teachers_lessons])
         notes = notes_on_lessons(Contents(lessons=tuple(parsed.lesson), published=published))
         missing_parts = build(
             Path(parsed.folder),

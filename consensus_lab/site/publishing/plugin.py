@@ -15,6 +15,8 @@ from mkdocs.exceptions import PluginError
 from mkdocs.livereload import LiveReloadServer
 from mkdocs.plugins import event_priority
 
+from consensus_lab.grading.authoring.readiness import require_ready
+from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.site.build import expand_site, finish, in_tenths, mkdocs, notes_on_lessons, require_tools
@@ -53,6 +55,7 @@ class Course:
                 config.docs_dir = str(folder)
                 config.nav = None
             else:
+                require_ready(lessons())
                 self._expand_pages(config, folder)
 
     def _expand_pages(self, config: MkDocsConfig, expanded: Path) -> None:

@@ -81,9 +81,7 @@ def own_address(folder: Path, tmp_path: Path) -> Iterator[str]:
         thread.join()
 
 
-def test_without_its_solution_a_lesson_is_learned_graded_and_handed_in(
-    own_address, folder, tmp_path, browser
-):
+def test_without_its_solution_a_lesson_is_learned_graded_and_handed_in(own_address, folder, tmp_path, browser):
     solved = (folder / "solution.py").read_text("utf-8")
     browser.get(f"{own_address}{PAGE}.html")
     assert browser.execute_script("return document.querySelector('img[alt=\"A vote\"]').naturalWidth") == 80

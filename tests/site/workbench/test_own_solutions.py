@@ -10,6 +10,7 @@ from bs4 import BeautifulSoup
 
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.site import laboratory
+from consensus_lab.site.__main__ import main
 from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.edition import Edition
 from consensus_lab.site.publishing.contents import Contents
@@ -118,12 +119,12 @@ def test_the_book_lists_only_a_solution_that_the_site_has(has_solution):
 def test_a_lesson_inside_an_installed_protocol_gives_away_no_more_than_its_own_files(tmp_path, monkeypatch):
     package = tmp_path / "votes"
     copy_lesson(find_lesson("ping"), package / "lessons" / "40_votes")
-    for name in ("__init__.py", "roles.py", "lessons/40_votes/solution_2.py"):
+    for name in ("__init__.py", "roles.py", "solution_2.py", "lessons/40_votes/hidden.py"):
         (package / name).touch()
     monkeypatch.setattr(laboratory, "file_of", lambda _: str(package / "__init__.py"))
     names = {Path(path).name for path in laboratory._files_of_installed("votes", has_descriptor=True)}
     assert {"roles.py", "exercise.py"} <= names
-    assert not names & {"solution.py", "solution_2.py", "wrong_answers.py"}
+    assert not names & {"solution.py", "solution_2.py", "hidden.py", "wrong_answers.py"}
 
 
 def test_the_local_server_has_only_those_files_of_a_lesson_that_a_handout_may_link_to(tmp_path):
@@ -135,6 +136,16 @@ def test_the_local_server_has_only_those_files_of_a_lesson_that_a_handout_may_li
     assert edition.paths_of_linked_files("lesson-mine") == ["work/30_mine/votes.png"]
     found = [edition.linked_file(f"work/30_mine/{name}") for name in ("votes.png", "exam.png", "solution.py")]
     assert found == [PICTURE, None, None]
+
+
+@pytest.mark.long
+def test_no_site_is_built_while_her_answers_are_in_the_template(tmp_path, capsys):
+    command(tmp_path, "new", "lesson", "mine")
+    folder = tmp_path / "01_mine"
+    (folder / "exercise.py").write_bytes((folder / "solution.py").read_bytes())
+    assert main([str(tmp_path / "public"), "--lesson", str(folder), "--only", "lesson-mine"]) == 2
+    assert "students would get an answer with it" in capsys.readouterr().err
+    assert not (tmp_path / "public").exists()
 
 
 @pytest.fixture
