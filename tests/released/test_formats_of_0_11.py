@@ -13,6 +13,7 @@ from consensus_lab.steps.preferences import Preferences
 from tests.cli.test_commands import invoke
 from tests.conftest import REPO
 from tests.shipped_lessons import copy_lesson
+from tests.sweep.test_uploads import PING, mock_grader  # noqa: F401 - a fixture
 
 STORED = Path(__file__).parent / "0.11.0"
 IN_LESSONS = "01_two_phase_commit"
@@ -94,10 +95,11 @@ def test_remembered_answers_are_packed(repository: Path):
 # -- a folder of reports -----------------------------------------------------------------------------------------------
 
 
+@pytest.mark.usefixtures("mock_grader")
 def test_the_next_sweep_replaces_the_reports_except_for_an_edited_one():
     folder = Path(shutil.copytree(STORED / "feedback", "feedback"))
     edited = folder / "002-bob.txt"
     edited.write_bytes(edited.read_bytes() + b"Come and see me.\n")
-    Path("cy.py").write_text("x = 1\n")  # It names no lesson, so grading it starts no process.
+    Path("cy.py").write_text(PING, "utf-8")
     invoke("sweep", "submissions", "cy.py", "--workers", "1", "--feedback", "feedback")
     assert sorted(file.name for file in folder.glob("*.txt")) == ["001-cy.txt", edited.name]

@@ -14,7 +14,7 @@ from consensus_lab.sweep import Lost, Pool, Serial, kinds
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_downloads import listed
 from tests.sweep.test_submissions import sweep
-from tests.sweep.test_uploads import MOODLE, UPLOAD, WORKSHEET, grade_class, graded  # noqa: F401 - a fixture
+from tests.sweep.test_uploads import MOODLE, UPLOAD, WORKSHEET, grade_class, mock_grader  # noqa: F401 - a fixture
 
 REPORTS = ("--csv", "g.csv", "--json", "g.json")
 PARTIAL = {Path("g.partial.csv"), Path("g.partial.json")}
@@ -37,7 +37,7 @@ def stop_after_one_batch(patch, *, is_lost=False):
 
 
 @pytest.fixture(params=["out", "back.zip"])
-def options(request, graded):  # noqa: F811 - the fixture
+def options(request, mock_grader):  # noqa: F811 - the fixture
     """The options for all files of a class, which has been graded once and has then handed in other answers."""
     words = (*UPLOAD, *REPORTS, "--html", "class.html", "--feedback", request.param)
     listed(WORKSHEET)

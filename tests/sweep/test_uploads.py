@@ -38,7 +38,7 @@ UPLOAD = ("--class", "class.csv", "--gradebook", "up.csv")
 
 
 @pytest.fixture
-def graded(monkeypatch):
+def mock_grader(monkeypatch):
     """Gives each file half of the points without running it. Its report is its last line. Lists who was graded."""
     students = []
 
@@ -130,17 +130,17 @@ def test_a_file_that_lacks_an_assigned_exercise_is_listed_and_keeps_its_mark(com
         (("--feedback", "all.zip"), "is not feedback as this command has written it"),
     ],
 )
-def test_a_mistake_is_refused_before_any_grading(graded, options, says):
+def test_a_mistake_is_refused_before_any_grading(mock_grader, options, says):
     download(MOODLE)
     listed(WORKSHEET)
     shown = grade_class(*options)
-    assert (shown.exit_code, says in shown.output, graded) == (2, True, [])
+    assert (shown.exit_code, says in shown.output, mock_grader) == (2, True, [])
 
 
 # -- grades that the list already has ----------------------------------------------------------------------------------
 
 
-def test_a_grade_is_replaced_only_by_the_command_that_names_its_student(graded):
+def test_a_grade_is_replaced_only_by_the_command_that_names_its_student(mock_grader):
     download(MOODLE)
     listed(WORKSHEET)
     shown = grade_class(*UPLOAD, "--feedback", "out", "--csv", "g.csv")
@@ -172,7 +172,7 @@ def test_a_grade_is_replaced_only_by_the_command_that_names_its_student(graded):
         ("EX", ["Ada Quill"], True),
     ],
 )
-def test_canvas_keeps_any_other_grade_or_an_excuse(graded, grade, names, is_uploaded):
+def test_canvas_keeps_any_other_grade_or_an_excuse(mock_grader, grade, names, is_uploaded):
     download({"quillada_7_100_a.py": PING})
     listed(CANVAS.format(grade))
     shown = grade_class(*UPLOAD, *(f"--replace={name}" for name in names))
@@ -191,7 +191,7 @@ def test_the_suggested_name_means_one_student_even_among_namesakes():
 
 
 @pytest.mark.parametrize("options", [(), UPLOAD])
-def test_moodle_gets_each_report_under_its_participants_number(graded, options):
+def test_moodle_gets_each_report_under_its_participants_number(mock_grader, options):
     download(MOODLE | {"_O_Neil_10_assignsubmission_file/exercise.py": PING + "# by Pat"})
     listed(WORKSHEET)
     grade_class("--feedback", "back.zip", *options)
@@ -203,7 +203,7 @@ def test_moodle_gets_each_report_under_its_participants_number(graded, options):
     assert delivered == {"7": "Ada", "8": "Cy", "9": "Na", "10": "Pat"}
 
 
-def test_a_group_gets_no_report_under_a_number_that_another_student_has(graded):
+def test_a_group_gets_no_report_under_a_number_that_another_student_has(mock_grader):
     names = ("Red_9", "Blue_2", "Default group")
     download({f"{name}_assignsubmission_file/exercise.py": f"{PING}# {name}" for name in names})
     shown = grade_class("--class", listed(WORKSHEET), "--feedback", "back.zip")
@@ -212,7 +212,7 @@ def test_a_group_gets_no_report_under_a_number_that_another_student_has(graded):
     assert "no feedback for Default group" in shown.output
 
 
-def test_canvas_gets_each_report_under_the_name_and_in_the_format_of_an_upload(graded):
+def test_canvas_gets_each_report_under_the_name_and_in_the_format_of_an_upload(mock_grader):
     uploads = {
         "quillada_LATE_7_100_exercise-1.py": PING + "# by Ada",
         "quillada_LATE_7_099_essay.pdf": "",
@@ -227,13 +227,13 @@ def test_canvas_gets_each_report_under_the_name_and_in_the_format_of_an_upload(g
 
 
 @pytest.mark.parametrize("name", ["ada.py", "HW_1_2027001_Ada Quill.py", "quill_ada7_question_5_9001_exercise.py"])
-def test_only_the_download_of_an_assignment_gets_an_archive(graded, name):
+def test_only_the_download_of_an_assignment_gets_an_archive(mock_grader, name):
     download({name: PING})
     shown = grade_class("--class", listed("Name,Student ID\nAda Quill,2027001\n"), "--feedback", "back.zip")
-    assert (shown.exit_code, "needs the download" in shown.output, graded) == (2, True, [])
+    assert (shown.exit_code, "needs the download" in shown.output, mock_grader) == (2, True, [])
 
 
-def test_a_second_grading_replaces_the_archive_unless_it_was_edited(graded):
+def test_a_second_grading_replaces_the_archive_unless_it_was_edited(mock_grader):
     download(MOODLE)
     assert [grade_class("--feedback", "back.zip").exit_code for _ in range(2)] == [1, 1]
     with zipfile.ZipFile("back.zip", "a") as archive:

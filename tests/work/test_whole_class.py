@@ -66,7 +66,8 @@ def stand_in(common, submission):
     if row["lesson"]:
         score = sum(numbers_in(submission["text"], *submission.get("beside", {}).values()))
         exercise = UNITS[find_lesson(row["lesson"]).short]
-        row |= {"status": "pass", "exercises": [{"exercise": exercise, "score": score, "max_score": 99}]}
+        result = {"number": 1, "exercise": exercise, "title": "", "status": "pass", "score": score, "max_score": 99}
+        row |= {"status": "pass", "exercises": [result]}
     return Tally(counters=Counter([row["status"]]), rows=[row])
 
 
