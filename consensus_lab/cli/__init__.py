@@ -47,7 +47,7 @@ HEADINGS = {
     "Learn": {
         "site": "Serve the course locally and open it in a browser.",
         "learn": "Work through a lesson, with hints and solutions.",
-        "grade": "Grade a lesson or a file of exercises.",
+        "grade": "Grade one student's lesson or file of exercises.",
         "pytest": "Run the pytest that can import consensus_lab.",
         "python": "Run the Python that can import consensus_lab.",
         "completion": "Print the completion script for your shell.",
@@ -55,7 +55,6 @@ HEADINGS = {
     "Check": {
         "check": "Model-check a protocol by exploring every schedule.",
         "fuzz": "Run a protocol many times with random faults.",
-        "sweep": "Run many checks in parallel, or grade a class.",
         "lint": "Find clocks, random numbers and other hidden inputs.",
         "linearizable": "Check whether a history of client calls is linearizable.",
     },
@@ -63,7 +62,8 @@ HEADINGS = {
         "new": "Create starter files for your own protocol or lesson.",
         "lesson": "Check your own lesson before you give it to students.",
         "problems": "Generate a problem sheet and its answer key.",
-        "kit": "Create an autograder for Gradescope or GitHub.",
+        "kit": "Hand out the course or a lesson, or create an autograder.",
+        "sweep": "Grade a class (sweep submissions), or run many checks.",
     },
 }
 """The commands of this package with their short help texts, as `--help` lists them."""

@@ -19,3 +19,10 @@ def test_every_command_has_one_of_five_headings():
     modules = Path(cli.__file__).parent.glob("*.py")
     own = [path.stem for path in modules if DEFINES_A_COMMAND.search(path.read_text("utf-8"))]
     assert sorted(listed) == sorted([*own, "zk"])
+
+
+def test_a_teacher_finds_handing_out_and_grading_under_teach():
+    shown = CliRunner().invoke(cli.main, ["--help"]).output
+    for_teachers = shown.partition("Teach:")[2].partition("ZooKeeper:")[0]
+    assert re.search(r"sweep +Grade a class", for_teachers)
+    assert re.search(r"kit +Hand out", for_teachers)
