@@ -36,11 +36,8 @@ from consensus_lab.work.assignments import Assignment
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.opening import all_workbooks, how_to_start, names_a_path, open_workbook, open_workbooks
 
-EXIT_CODES = {"pass": ExitCode.SUCCESS, "incomplete": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
-"""The exit code for the status of a report. Any other status is a failure.
-
-A report is "incomplete" if the student's file lacks some exercises, and all the others have passed.
-"""
+EXIT_CODES = {"pass": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
+"""The exit code for the status of a report. Any other status is a failure, including that of an incomplete file."""
 OPTIONS_FOR_MARKS = ("json_file", "reports", "tests", "own_tests", "coverage")
 """These options need a whole grading, so they do not go with --again."""
 OPTIONS_FOR_ONE_LESSON = ("exercise", "tests", "own_tests", "coverage", "again", "debug", "step")
@@ -124,9 +121,10 @@ def command(lesson: str, whole_path: bool, units: tuple[str, ...], **options: An
     With --path or --unit, only the exercises in the main steps of those units count, and extra credit among them counts
     like any other exercise. If you then leave out LESSON_OR_FILE, your own work is graded, wherever the steps saved it.
 
-    The exit code is 0 if all exercises pass, 1 if an exercise fails or has not been started, 2 if there is no such
-    lesson, and 3 if some exercises could not be graded. If the folder comes from an earlier version and lacks an
-    exercise, that exercise earns no points, but it counts as a failure only with --strict or in an assigned unit.
+    The exit code is 0 if all required exercises pass, 1 if one of them fails, has not been started or is missing from
+    the file, 2 if there is no such lesson, and 3 if some exercises could not be graded.
+
+    To grade a whole class, use "sweep submissions".
     """
     assignment = assignment_from(whole_path, units, options["tests"])
     if assignment is not None:
@@ -202,7 +200,7 @@ def grade_units(assignment: Assignment, work: str, options: dict[str, Any]) -> E
     if any(options[name] for name in OPTIONS_FOR_ONE_LESSON):
         sentence = "--path and --unit don't go with an EXERCISE, --own-tests, --coverage or a rerun of one case"
         fail(tr(sentence), ExitCode.BAD_INPUT)
-    books = all_workbooks(work, tell, assignment.lessons)
+    books = all_workbooks(work, tell, assignment)
     is_for_credit = counts_for_credit(options)
     limits = {"patience": options["timeout"], "memory": options["memory"]}
     reports = grade_assignment(assignment, books, is_lenient=options["strict"] is False, strict=is_for_credit, **limits)

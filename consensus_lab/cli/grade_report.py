@@ -590,14 +590,13 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
 
 
 def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
-    """Name the next lesson. This one is not called done if the student's file lacks one of its exercises."""
+    """Say that the lesson is done and name the next one, unless the student's file lacks a required exercise."""
+    if _lacks_required(book, report):
+        return
     next_lesson = lesson_after(book.lesson)
     is_project = book.lesson.is_project
     if next_lesson is None:
-        if not _lacks_required(book, report):
-            yield tr("The project is done." if is_project else "The lesson is done.")
-    elif _lacks_required(book, report):
-        yield tr("The next lesson: {way}", way=_way_to(next_lesson, book))
+        yield tr("The project is done." if is_project else "The lesson is done.")
     elif is_project:
         yield tr("The project is done. The next one: {way}", way=_way_to(next_lesson, book))
     else:

@@ -115,6 +115,17 @@ class Answers:
             return {}
 
     @property
+    def home(self) -> Path:
+        """The file or folder that has its student's name in a class, such as ada.py, or ada in ada/03_paxos."""
+        if not self.file.name.lower().startswith("exercise"):
+            return self.shown
+        folder = self.shown if self.archive is not None and self.archive.export is not None else self.shown.parent
+        for usual_name in (self.lesson, "lessons"):
+            if folder.name == usual_name:
+                folder = folder.parent
+        return folder
+
+    @property
     def precedence(self) -> Precedence:
         return Precedence(
             is_untouched=self.is_untouched,
@@ -157,6 +168,21 @@ class Work:
         used = {name for lesson in course() if lesson.name in names for name in lesson.uses}
         listed = {each.lesson for each in self.answers if each.is_from_all_lessons}
         return [name for name in names if name in listed or name not in used]
+
+    @property
+    def may_be_of_a_class(self) -> bool:
+        """Whether it has the packs of several students, or one lesson in several places side by side.
+
+        A student's own backups and packs lie beside or below the files that the student works in.
+        """
+        unpacked = [each for each in self.answers if each.pack is None]
+        for home in {each.home for each in unpacked}:
+            if all(each.shown.is_relative_to(home) for each in self.answers):
+                return False
+        students = {each.pack.about.student for each in self.answers if each.pack}
+        places = {(each.lesson, each.home) for each in unpacked}
+        lessons = {each.lesson for each in unpacked}
+        return len(students) > 1 or len(places) > len(lessons)
 
     def repository_of(self, answers: Answers) -> Path | None:
         around = [folder for folder in self.repositories if answers.shown.is_relative_to(folder)]

@@ -6,6 +6,7 @@ import hashlib
 import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_of, recognized
 from consensus_lab.grading.projects.used_files import companions
@@ -21,6 +22,9 @@ from consensus_lab.work.packs import ANSWERS
 from consensus_lab.work.reader import opened
 from consensus_lab.work.written import is_untouched
 
+if TYPE_CHECKING:
+    from consensus_lab.work.assignments import Assignment
+
 Tell = Callable[[str], None]
 """Gets a sentence on which file was taken, wherever that could be a surprise."""
 ONLY_A_COPY = "Using a copy of {path} in {folder}. Changes to that copy are not part of your work."
@@ -29,7 +33,8 @@ CHOOSE_FROM_ARCHIVE = (
     "grade them with --path or --unit, or name an exercise by its class. To continue your own work, run: "
     "consensus-lab learn steps {typed}"
 )
-SEVERAL_STUDENTS = "{path} has the packs of several students ({students}). Name one pack, or use 'sweep submissions'"
+SEVERAL_STUDENTS = "{path} has the packs of several students ({students}). Name one pack"
+FOR_A_CLASS = "If this is the work of a class, grade it with: {command}"
 NEVER_WRITTEN = (
     "{path} is an archive, and no command changes one. To unpack it into your lessons' folders, run: consensus-lab "
     "learn steps {typed}"
@@ -155,9 +160,9 @@ def how_to_start(lesson: Lesson) -> str:
     return tr("{name} has not been started here: run 'consensus-lab learn start {name}'", name=lesson.name)
 
 
-def all_workbooks(name: str, tell: Tell = _silent, lessons: Iterable[Lesson] | None = None) -> dict[str, Workbook]:
+def all_workbooks(name: str, tell: Tell = _silent, assignment: Assignment | None = None) -> dict[str, Workbook]:
     """The workbooks in a path by their lessons. Without a path, they are the student's own copies. Raises BadInput."""
-    wanted = list(course() if lessons is None else lessons)
+    wanted = list(course() if assignment is None else assignment.lessons)
     if not name:
         books = [workbook_of(lesson, tell) for lesson in wanted]
         return {book.lesson.name: book for book in books if book.started}
@@ -166,24 +171,43 @@ def all_workbooks(name: str, tell: Tell = _silent, lessons: Iterable[Lesson] | N
     with opened(Path(name)) as work:
         for unknown in work.versions(""):
             tell(tr("{file} belongs to no lesson, so it was left out.", file=unknown.shown))
-        chosen = chosen_answers(work, [lesson.name for lesson in wanted], tell)
+        chosen = chosen_answers(work, [lesson.name for lesson in wanted], tell, assignment)
         for about in {answers.pack.shown: answers.pack.about for answers in chosen if answers.pack}.values():
             tell(one_line(tr("Packed by {student} at {time}.", student=about.student, time=about.packed)))
         return {answers.lesson: _lasting(answers, name, tell) for answers in chosen}
 
 
-def chosen_answers(work: Work, lessons: Iterable[str], tell: Tell) -> list[Answers]:
+def chosen_answers(
+    work: Work, lessons: Iterable[str], tell: Tell, assignment: Assignment | None = None
+) -> list[Answers]:
     """The file that counts for each of these lessons that has one. Raises BadInput if a choice is not clear."""
-    chosen = [answers for answers in map(work.chosen, lessons) if answers is not None]
-    students = sorted({answers.pack.about.student for answers in chosen if answers.pack})
-    if len(students) > 1:
-        raise BadInput(tr(SEVERAL_STUDENTS, path=work.source, students=tr(", ").join(students)))
+    advice = [_how_to_grade_class(work, assignment)] if work.may_be_of_a_class else []
+    try:
+        chosen = _of_one_student(work, lessons)
+    except BadInput as error:
+        raise BadInput("\n".join([str(error), *advice])) from None
     for trouble in work.troubles:
         tell(trouble)
     for answers in chosen:
         for note in work.notes_on(answers):
             tell(note)
+    for sentence in advice:
+        tell(sentence)
     return chosen
+
+
+def _of_one_student(work: Work, lessons: Iterable[str]) -> list[Answers]:
+    chosen = [answers for answers in map(work.chosen, lessons) if answers is not None]
+    students = sorted({answers.pack.about.student for answers in chosen if answers.pack})
+    if len(students) > 1:
+        raise BadInput(tr(SEVERAL_STUDENTS, path=work.source, students=tr(", ").join(students)))
+    return chosen
+
+
+def _how_to_grade_class(work: Work, assignment: Assignment | None) -> str:
+    arguments = [shell_word(work.source), *(assignment.options if assignment else ())]
+    command = f"consensus-lab sweep submissions {' '.join(arguments)} --csv grades.csv --feedback feedback"
+    return tr(FOR_A_CLASS, command=command)
 
 
 def _lasting(answers: Answers, name: str, tell: Tell) -> Workbook:

@@ -62,7 +62,7 @@ def test_a_finished_lesson_that_imports_the_server_by_its_old_paths_keeps_its_po
     lesson = Path(shutil.copytree(SECOND / "lesson", tmp_path / "lesson"))
     assert "5/5 passed" in invoke("learn list", lesson).stdout
     graded = invoke("grade .", lesson)
-    assert graded.exit_code == 0
+    assert graded.exit_code == 1
     assert "13 of 15 points" in graded.stdout  # as in test_new_exercises.py, what was added since is not judged
     assert "not judged 0/2 6 RecoveryLogs" in " ".join(graded.stdout.split())
 

@@ -36,13 +36,11 @@ def invoke(*words: str) -> tuple[int, str]:
     return done.exit_code, " ".join(done.output.split())
 
 
-@pytest.mark.soak_only(
-    ci_runs="test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail",
-    in_file="tests/released/test_one_verdict.py",
-)
-def test_it_is_not_failed_and_earns_no_points(book: Workbook):
+@pytest.mark.long
+def test_it_earns_no_points_and_the_lesson_has_not_passed(book: Workbook):
     code, said = invoke("grade", "05", "--json", "own.json", "--report", "gradescope", "teacher.json")
-    assert code == 0
+    assert code == 1
+    assert "next lesson" not in said
     assert f"not judged 0/4 6 {NEW}" in said
     assert "failed" not in said
     assert OFFER in said
