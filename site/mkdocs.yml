@@ -229,7 +229,8 @@ nav: # "Next" follows lessons/path.toml, and elsewhere this order. The build put
           - How the fuzzer finds bugs: fuzzer.md
           - Measurements: measurements.md
   - Teach:
-      - For teachers: teaching.md
+      - Hand out and grade: teaching.md
+      - Course plans: plans.md
       - Problem sheets: problems.md
       - Grading: grading.md
       - Moodle and Canvas: gradebooks.md

@@ -22,6 +22,7 @@ MANUALS = {
     "in-the-terminal",
     "figures",
     "teaching",
+    "plans",
     "grading",
     "lectures",
     "screen",

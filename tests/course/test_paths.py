@@ -96,7 +96,7 @@ def test_getting_started_gives_the_time_of_the_whole_course(folder):
 
 @pytest.mark.parametrize("folder", ["pages", "zh"])
 def test_the_plan_of_twelve_weeks_reaches_every_chapter_lesson_and_project(folder):
-    plan = (SOURCES / folder / "teaching.md").read_text("utf-8").split("\n### ")[4].partition("\n## ")[0]
+    plan = (SOURCES / folder / "plans.md").read_text("utf-8").split("\n### ")[4].partition("\n## ")[0]
     rows = [line for line in plan.splitlines() if re.match(r"\| \d", line)]
     assert len(rows) == 12
     planned = set(re.findall(r"\]\((?!lecture-)([\w-]+)\.md\)", plan))

@@ -1,4 +1,4 @@
-"""The course plans in teaching.md are complete, have weeks of similar length, and respect the prerequisites.
+"""The course plans in plans.md are complete, have weeks of similar length, and respect the prerequisites.
 
 That goes for their lectures, too.
 """
@@ -20,6 +20,7 @@ from consensus_lab.site.lectures import page_of
 from consensus_lab.site.page_frame import opening
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.path import stops
+from consensus_lab.work.assignments import Assignment
 from tests.cli.test_commands import invoke
 from tests.course.chapter_stories import lessons_in, stories_in, turns_in
 from tests.course.test_paths import course, fronts
@@ -76,7 +77,7 @@ def read_week(row: str) -> Week:
 
 
 def plans(folder: str) -> list[list[Week]]:
-    tables = re.findall(r"(?m)(?:^\| \d+ \|.*\n)+", (SOURCES / folder / "teaching.md").read_text("utf-8"))
+    tables = re.findall(r"(?m)(?:^\| \d+ \|.*\n)+", (SOURCES / folder / "plans.md").read_text("utf-8"))
     assert [len(table.splitlines()) for table in tables] == [2, 4, 4, 8, 12, 5]
     return [[read_week(row) for row in table.splitlines()] for table in tables]
 
@@ -157,7 +158,7 @@ def test_a_lesson_is_assigned_with_the_last_chapter_that_has_its_exercises(folde
 
 @pytest.mark.parametrize(("folder", "language"), [("pages", "en"), ("zh", "zh")])
 def test_a_plan_calls_each_lesson_by_its_title(folder, language):
-    text = (SOURCES / folder / "teaching.md").read_text("utf-8")
+    text = (SOURCES / folder / "plans.md").read_text("utf-8")
     rows = "\n".join(re.findall(r"(?m)^\| \d+ \|.*", text))
     with speaking(language):
         titles = {(lesson.title, page) for page, lesson in lessons_by_page().items()}
@@ -215,3 +216,13 @@ def test_each_plan_keeps_the_order_of_the_path_and_skips_only_what_is_optional(f
         planned = [page for page in read if page in path]
         first = path.index(planned[0])
         assert planned == path[first : first + len(planned)]
+
+
+@pytest.mark.long
+def test_the_first_page_for_teachers_has_the_points_of_each_unit():
+    path = Assignment.of([], with_path=True)
+    without_work = path.joined(list(path.reports({}, grade_lesson=None)), "")
+    points = {unit["unit"]: unit["max_score"] for unit in without_work.units}
+    for folder in ("pages", "zh"):
+        cells = re.findall(r"`([\w-]+)` \| (\d+)", (SOURCES / folder / "teaching.md").read_text("utf-8"))
+        assert {name: int(number) for name, number in cells} == points

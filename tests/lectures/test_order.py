@@ -43,5 +43,5 @@ def test_a_lecture_ends_at_the_real_servers_that_the_manuals_name(name, option, 
     command = f"consensus-lab zk show {option}"
     with speaking(language):
         assert command in load_lecture(name).parts[-1].lines
-    for page in ("lectures.md", "teaching.md"):
+    for page in ("lectures.md", "plans.md"):
         assert command in (SOURCES / folder / page).read_text("utf-8")
