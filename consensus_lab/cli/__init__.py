@@ -84,6 +84,8 @@ START_TIME_KEY = f"{__name__}.begun"
 """The key in `click.Context.meta` for the time at which the command began."""
 EARLY_PROCESS_KEY = f"{__name__}.early_process"
 """The key in `click.Context.meta` for the process that was started for the tests of `grade`, if there is one."""
+OUTPUTS_KEY = f"{__name__}.outputs"
+"""The key in `click.Context.meta` for the files that the command line names as outputs."""
 
 # Python collects garbage once more when it exits, which takes half a second after a large search. This skips that.
 atexit.register(gc.freeze)
@@ -346,16 +348,31 @@ def help_section(heading: str, *lines: str) -> str:
     return "\n".join(["\b", f"{heading}:", *indented])
 
 
+class Command(click.Command):
+    """A command that refuses to begin if one of its outputs would destroy a file."""
+
+    def invoke(self, ctx: click.Context) -> object:
+        if OUTPUTS_KEY in ctx.meta:
+            from consensus_lab.cli.output_options import (
+                refuse_destructive_outputs,  # Most command lines name no output.
+            )
+
+            refuse_destructive_outputs(ctx)
+        return super().invoke(ctx)
+
+
 def command_with_examples(
-    *examples: str, fine_print: str = "", **settings: Any
+    *examples: str, fine_print: str = "", cls: type[click.Command] = Command, **settings: Any
 ) -> Callable[[Callable[..., None]], click.Command]:
     """Declare a command whose help ends with any fine print and these examples. The `settings` go to click."""
     epilog = f"{fine_print}\n\n{examples_section(*examples)}".lstrip("\n")
-    return click.command(epilog=epilog, **settings)
+    return click.command(cls=cls, epilog=epilog, **settings)
 
 
 class Group(click.Group):
     """A command that has subcommands, such as `learn`."""
+
+    command_class = Command
 
     def subcommand(self, short_help: str, *examples: str) -> Callable[[Callable[..., None]], click.Command]:
         """Declare a subcommand. Click names it after the function, without an ending ``_command``."""

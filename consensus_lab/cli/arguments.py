@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import codecs
 import math
-import os
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
@@ -14,10 +13,9 @@ import click
 from click.shell_completion import CompletionItem
 
 from consensus_lab.language.bad_input import BadInput, cited
-from consensus_lab.language.escaping import escaped, one_line
+from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.language.typed_text import newer, version_in
-from consensus_lab.scenarios.user_files import MOST_DIGITS, decoded
+from consensus_lab.scenarios.user_files import MOST_DIGITS
 
 if TYPE_CHECKING:
     from consensus_lab.classroom.class_list import Student
@@ -74,24 +72,6 @@ class Name(UsualName):
 
         matches = [CompletionItem(name) for name in names if name.startswith(incomplete)]
         return matches or [CompletionItem(incomplete, type="file")]
-
-
-class OutputFile(click.Path):
-    """A file that is written when the work is done. If it cannot be written, the command says so before it starts."""
-
-    def __init__(self, *, allow_dash: bool = False) -> None:
-        super().__init__(dir_okay=False, allow_dash=allow_dash, path_type=Path)
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        name = os.fsdecode(value)
-        path = Path(name)
-        if name == "-" and self.allow_dash:
-            return path  # The dash stands for standard output.
-        if name in ("", "-"):
-            self.fail(f"{name!r} is not a valid file name.", param, ctx)
-        refuse_unwritable(path)
-        refuse_newer_trace(path)
-        return path
 
 
 class Finite(click.FloatRange):
@@ -205,44 +185,3 @@ def students_from(class_list: Path | None, encoding: str | None) -> list[Student
     from consensus_lab.classroom.class_list import read_class_list  # Most commands need no class list.
 
     return read_class_list(class_list, lambda note: click.echo(one_line(note), err=True), encoding or "")
-
-
-def refuse_unwritable(path: Path) -> None:
-    """Raise BadInput if this file cannot be written. An existing file stays as it is, and no new one is left behind."""
-    is_device_or_pipe = os.path.exists(path) and not os.path.isfile(path) and not os.path.isdir(path)
-    if is_device_or_pipe:
-        return  # We cannot try it, because just opening it may have an effect.
-    is_new = not os.path.lexists(path)
-    try:
-        path.open("ab").close()
-        if is_new:
-            path.unlink()
-    except OSError as error:
-        raise BadInput(f"cannot write {path}: {error.strerror}") from None
-
-
-def refuse_newer_trace(path: Path) -> None:
-    """Raise BadInput if this file is a trace from a newer release. It must not be overwritten in an older format."""
-    from consensus_lab.kernel.trace import VERSION  # Every command imports this module, and few write a trace.
-
-    if not os.path.isfile(path) or not os.access(path, os.R_OK):
-        return
-    with path.open("rb") as file:
-        beginning = decoded(file.read(1_000), errors="replace")
-    version = version_in(beginning, "trace")  # the format in the first line of a trace; None for any other file
-    if version is not None and version > VERSION:  # VERSION is the format that this release writes
-        raise BadInput(f"{path}: {newer('trace', version, VERSION)}")
-
-
-def write(path: Path, text: str) -> None:
-    """Write a file that the user asked for. Raises BadInput if that fails."""
-    from consensus_lab.whole_files import write_whole
-
-    is_trace = version_in(text, "trace") is not None
-    # Escape control characters, because some reports are XML, which forbids them. A trace must keep them, because a
-    # replay compares its text exactly. There we escape only what UTF-8 cannot encode.
-    text = text.encode(errors="backslashreplace").decode() if is_trace else escaped(text)
-    try:
-        write_whole(path, text)
-    except OSError as error:
-        raise BadInput(f"cannot write {path}: {error.strerror}") from None

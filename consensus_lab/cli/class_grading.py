@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -14,7 +13,7 @@ from consensus_lab.classroom.feedback_archive import is_feedback_archive, return
 from consensus_lab.classroom.gradebook import Upload, typed_name
 from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.cli import was_given
-from consensus_lab.cli.arguments import refuse_unwritable
+from consensus_lab.cli.output_options import refuse_unwritable, text_that_begins
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
@@ -22,6 +21,7 @@ from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.sweep.assigned import Choice, choices_among
+from consensus_lab.sweep.feedback import INDEX
 
 SEVERAL_LESSONS = (
     "The submissions have several lessons, but the gradebook takes one grade for each student. Nothing was graded. "
@@ -32,7 +32,10 @@ NO_DOWNLOAD = (
     "--feedback {path} needs the download of an assignment from Moodle or Canvas, with its file names unchanged. For "
     "other submissions, name a folder, as in --feedback feedback"
 )
-NOT_OUR_ARCHIVE = "{path} exists, and is not feedback as this command has written it. Choose another name"
+
+UPLOAD = text_that_begins(r"(Student,ID,Section,.*|[^,\n]+,Name,[^,\n]+,[^,\n]+)\n(\Z|.*,\d+\.\d\d\r?\n)")
+"""An upload for Canvas or Moodle. Unlike a class list, it has only four columns, and a mark in its first row."""
+CLASS_PAGE = text_that_begins(r"<!doctype html>[^\0]{,300}default-src 'none'; style-src 'unsafe-inline'")
 
 
 def lesson_that_counts(everyone: Submissions, *, has_hidden_tests: bool) -> str:
@@ -92,6 +95,11 @@ def is_archive(feedback: Path) -> bool:
     return feedback.suffix.lower() == ".zip" and not feedback.is_dir()
 
 
+def is_feedback(path: Path) -> bool:
+    """Whether a folder or a file has the reports of an earlier sweep."""
+    return (path / INDEX).is_file() if path.is_dir() else is_feedback_archive(path)
+
+
 def prepare_feedback(feedback: Path, everyone: Submissions, students: Sequence[Student]) -> None:
     """Raise BadInput if the reports could not be written, so that the teacher knows before the class is graded."""
     if not is_archive(feedback):
@@ -101,6 +109,4 @@ def prepare_feedback(feedback: Path, everyone: Submissions, students: Sequence[S
     uploaders = {submission.student for submission, _ in everyone.handed_in.values()}
     if uploaders.isdisjoint(return_addresses(everyone.uploads, students)):
         raise BadInput(tr(NO_DOWNLOAD, path=feedback))
-    if os.path.lexists(feedback) and not is_feedback_archive(feedback):
-        raise BadInput(tr(NOT_OUR_ARCHIVE, path=feedback))
     refuse_unwritable(feedback)

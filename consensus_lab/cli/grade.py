@@ -15,13 +15,12 @@ from consensus_lab.cli.arguments import (
     EXISTING_FILE,
     MEGABYTES,
     PROCESSOR_TIME,
-    OutputFile,
     assignment_from,
     assignment_options,
-    write,
 )
 from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
 from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_out_missing_dot, print_lines, tell
+from consensus_lab.cli.output_options import OutputFile, text_that_begins, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
 from consensus_lab.exit_codes import ExitCode
@@ -38,6 +37,8 @@ from consensus_lab.work.opening import all_workbooks, how_to_start, names_a_path
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 """The exit code for the status of a report. Any other status is a failure, including that of an incomplete file."""
+REPORT = text_that_begins(r'\{\s*"format":\s*"consensus-lab-grade"|\{\s*"score":|<\?xml[^>]*>\s*<testsuites')
+"""A report in any of the formats: ours, Gradescope's, and JUnit's."""
 OPTIONS_FOR_MARKS = ("json_file", "reports", "tests", "own_tests", "coverage")
 """These options need a whole grading, so they do not go with --again."""
 OPTIONS_FOR_ONE_LESSON = ("exercise", "tests", "own_tests", "coverage", "again", "debug", "step")
@@ -60,14 +61,14 @@ OPTIONS_FOR_ONE_LESSON = ("exercise", "tests", "own_tests", "coverage", "again",
 @click.option(
     "--json",
     "json_file",
-    type=OutputFile(allow_dash=True),
+    type=OutputFile(REPORT, allow_dash=True),
     metavar="FILE",
     help="Write the full report to FILE as JSON. Use '-' to print it instead.",
 )
 @click.option(
     "--report",
     "reports",
-    type=(click.Choice(list(FORMATS)), OutputFile()),
+    type=(click.Choice(list(FORMATS)), OutputFile(REPORT)),
     multiple=True,
     metavar="FORMAT FILE",
     help=f"Write a report to FILE in one of these formats: {', '.join(FORMATS)}. May be repeated.",

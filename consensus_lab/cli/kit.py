@@ -9,7 +9,12 @@ from pathlib import Path
 import click
 
 from consensus_lab.cli import exit_on, group_with_examples
-from consensus_lab.cli.arguments import FOLDER, OutputFile, assignment_from, assignment_options, hidden_tests_option
+from consensus_lab.cli.arguments import FOLDER, assignment_from, assignment_options, hidden_tests_option
+from consensus_lab.cli.output_options import (
+    OutputFile,
+    refuse_destructive_outputs,
+    zip_that_has,
+)
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.kits import (
     github_repository,
@@ -62,7 +67,7 @@ def gradescope(lesson: str, file: str | None, tests: Path | None, whole_path: bo
     site has made, or their exercise.py. Their code runs as the user 'nobody'.
     """
     assignment = assignment_from(whole_path, units, tests)
-    target = target_of(lesson, file, "FILE", OutputFile(), assignment)
+    target = target_of(lesson, file, "FILE", OutputFile(zip_that_has("run_autograder")), assignment)
     if assignment is not None:
         name = assignment.name
         kit = gradescope_zip_for_units(assignment.lessons, assignment.options)
@@ -104,7 +109,10 @@ def target_of(first: str, second: str | None, name: str, kind: click.Path, assig
         raise click.UsageError(f"Missing argument '{name}'.")
     context = click.get_current_context()
     parameter = next(parameter for parameter in context.command.params if parameter.name == name.lower())
-    return Path(os.fsdecode(kind.convert(first if second is None else second, parameter, context)))
+    target = Path(os.fsdecode(kind.convert(first if second is None else second, parameter, context)))
+    context.params["lesson"] = "" if second is None else first  # The only argument is the output, and not an input.
+    refuse_destructive_outputs(context)
+    return target
 
 
 @command.subcommand(

@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import os
 import tempfile
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+import zlib
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import click
@@ -19,15 +20,18 @@ from consensus_lab.grading.runner.stray_bytes import encoding_trouble
 from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.units import units
 from consensus_lab.whole_files import write_whole
 from consensus_lab.work import progress
+from consensus_lab.work.ancestry import ancestor_with
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
 from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson
 from consensus_lab.work.loading_check import check_by_loading
-from consensus_lab.work.packs import ANSWERS, files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.packs import ANSWERS, ancestors_of_a_copy, files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.reader import opened
 from consensus_lab.work.taking import take_progress
 from consensus_lab.work.unit_progress import progress_lines
 from consensus_lab.work.written import is_untouched
@@ -36,6 +40,7 @@ NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
 )
 ONLY_GRADED = "{file} was taken because it has been graded on this computer. Make sure that it is yours."
+KEPT = "The earlier {file} may have work that the new one lacks, so it was kept as {backup}."
 CANNOT_BE_PACKED = (
     "Your answers import {path}, but a pack can hold only plain Python files from the lesson's folder. Move that code "
     "into such a file beside exercise.py."
@@ -55,7 +60,7 @@ def require_a_name(student: str) -> None:
 
 def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     """`source` is the argument that has named the work. Raises BadInput."""
-    file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source)
+    file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source, [book])
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
         warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book, Folders.of_user())]
@@ -78,8 +83,7 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
     if not written:
         print_lines(*left_out_of_course({}, folders))
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
-    data = pack_lessons({name: files_of(book) for name, book in written.items()}, student)
-    file = _write_pack(name_of_pack(student), data, source)
+    file = _write_pack(name_of_pack(student), _pack_of(written, student), source, written.values())
     with _extracted(file) as folder:
         packed = {name: Workbook(book.lesson, folder / name / ANSWERS) for name, book in written.items()}
         reports = grade_assignment(assignment, packed) if assignment else []
@@ -87,7 +91,7 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
             for name, book in written.items():
                 take_progress(book, packed[name])
                 folders.known.note_grading(book)
-            _write_pack(file.name, pack_lessons({name: files_of(book) for name, book in packed.items()}, student), "")
+            _write_pack(file.name, _pack_of(packed, student), "", packed.values())
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
         click.echo(tr("{file} has this work of yours:", file=file))
         print_lines(*indented(progress_lines(packed)))
@@ -106,6 +110,10 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
     click.echo(tr("Hand in this one file: {file}", file=file))
 
 
+def _pack_of(books: Mapping[str, Workbook], student: str) -> bytes:
+    return pack_lessons({name: files_of(book) for name, book in books.items()}, student)
+
+
 def _origin_of(book: Workbook, source: str) -> str:
     """The file of a lesson as the student knows it. One from an archive is only a hidden copy."""
     if PRIVATE in book.exercise.parts:
@@ -122,15 +130,35 @@ def _extracted(file: Path) -> Iterator[Path]:
         yield folder
 
 
-def _write_pack(name: str, data: bytes, source: str) -> Path:
+def _write_pack(name: str, data: bytes, source: str, books: Iterable[Workbook]) -> Path:
     if not name:
         raise BadInput("give your name: consensus-lab learn pack LESSON NAME")
     file = Path(name)
     if os.path.exists(source) and file.exists() and file.samefile(source):
         raise BadInput(tr("{file} is already the file to hand in, so it was not changed", file=file))
     with writing(file):
+        if file.is_file() and not _was_packed_from(books, file):
+            print_lines(tr(KEPT, file=file, backup=_back_up(file)))
         write_whole(file, data)
     return file
+
+
+def _was_packed_from(books: Iterable[Workbook], file: Path) -> bool:
+    """Whether these copies continue all that a pack has. The site and other computers give theirs the same name."""
+    ancestors = {book.lesson.name: ancestors_of_a_copy(book) for book in books}
+    with suppress(BadInput), opened(file) as earlier:
+        texts = {each.lesson: read_text(each.file, "replace") for each in earlier.answers}
+        return all(ancestor_with({ANSWERS: texts[name]}, ancestors.get(name, ())) for name in earlier.main_lessons)
+    return False
+
+
+def _back_up(file: Path) -> Path:
+    """The copy is hidden, so that nobody hands it in by mistake. Raises OSError."""
+    data = file.read_bytes()
+    backup = Path(PRIVATE, "backups", f"{file.stem}-{zlib.crc32(data):08x}{file.suffix}")
+    backup.parent.mkdir(parents=True, exist_ok=True)
+    write_whole(backup, data)
+    return backup
 
 
 def _warnings_on(book: Workbook, packed: Workbook) -> Iterator[str]:

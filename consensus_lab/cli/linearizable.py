@@ -16,7 +16,8 @@ from consensus_lab.check.linearizability.judge import STEPS, Meter
 from consensus_lab.check.linearizability.timeline import as_text, svg_of
 from consensus_lab.check.linearizability.typed_answers import with_answers_of_model
 from consensus_lab.cli import as_bad_input, command_with_examples
-from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SECONDS, OutputFile, write
+from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SECONDS
+from consensus_lab.cli.output_options import OutputFile, text_that_begins, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.bad_input import BadInput
@@ -55,7 +56,7 @@ MOST_OPERATIONS_SHOWN = 20
 @click.option(
     "--svg",
     "picture",
-    type=OutputFile(),
+    type=OutputFile(text_that_begins('<svg [^>]*class="linearizability"')),
     metavar="FILE",
     help="Write an SVG drawing of the part that has no valid order.",
 )

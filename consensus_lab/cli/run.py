@@ -8,8 +8,9 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.cli import examples_section, exit_on, fail, help_section
-from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SEED, OutputFile, coverage_option, write
+from consensus_lab.cli import Command, examples_section, exit_on, fail, help_section
+from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SEED, coverage_option
+from consensus_lab.cli.output_options import OutputFile, is_trace, json_in_format, write
 from consensus_lab.cli.report import print_coverage, print_result, print_steps, refuse_a_bool
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.notation import render
@@ -28,6 +29,7 @@ from consensus_lab.sim.coverage import watched, watching
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
 
+JSON_TRACE = json_in_format("consensus-lab-trace")
 ADVERSARY_STEPS = 200
 """The number of steps that the adversary of --picker takes by default."""
 ONLY_SIMULATED = (
@@ -46,11 +48,11 @@ SCRIPT_LINES = help_section("Lines of a scenario file", *BEATS.values())
 CLAIMS = help_section("Claims", *FORMS, f"expect only: {FORM}")
 
 
-@click.command(epilog="\n\n".join([EXAMPLES, SCRIPT_LINES, CLAIMS]))
+@click.command(cls=Command, epilog="\n\n".join([EXAMPLES, SCRIPT_LINES, CLAIMS]))
 @click.argument("scenario", type=SCENARIO)
 @click.option("--seed", type=SEED, help="Random seed for latencies, timers and faults.")
-@click.option("--trace", "trace_file", type=OutputFile(), help="Write the trace to this file.")
-@click.option("--json", "json_file", type=OutputFile(), help="Write the trace as JSON to this file.")
+@click.option("--trace", "trace_file", type=OutputFile(is_trace), help="Write the trace to this file.")
+@click.option("--json", "json_file", type=OutputFile(JSON_TRACE), help="Write the trace as JSON to this file.")
 @click.option(
     "--on",
     "bus",

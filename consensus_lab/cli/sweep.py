@@ -30,7 +30,6 @@ from consensus_lab.cli.arguments import (
     SECONDS,
     USUAL_NAME,
     Finite,
-    OutputFile,
     assignment_from,
     assignment_options,
     encoding_option,
@@ -39,7 +38,16 @@ from consensus_lab.cli.arguments import (
     target_with_cast,
     together,
 )
-from consensus_lab.cli.class_grading import is_archive, lesson_that_counts, prepare_feedback, show_how_to_replace
+from consensus_lab.cli.class_grading import (
+    CLASS_PAGE,
+    UPLOAD,
+    is_archive,
+    is_feedback,
+    lesson_that_counts,
+    prepare_feedback,
+    show_how_to_replace,
+)
+from consensus_lab.cli.output_options import OutputFile, json_in_format, text_that_begins
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import refuse_a_bool
 from consensus_lab.exit_codes import ExitCode
@@ -68,6 +76,9 @@ from consensus_lab.sweep.work import Row
 from consensus_lab.work.assignments import Assignment
 
 MOST_SEEDS = 10_000_000
+JSON_REPORT = json_in_format("consensus-lab-sweep")
+CSV_REPORT = text_that_begins(r"(item,what|assignment,duedate,.*,(max_score|files|late|name_in_pack|feedback))\r?\n")
+"""The last heading shows whether the teacher has added a column of her own."""
 OUTPUT_OPTIONS = ("json", "csv", "gradebook", "html", "feedback")
 PEM_FILE = click.Path(exists=True, dir_okay=False)
 """A certificate or a key."""
@@ -101,8 +112,8 @@ sweep_options = together(
     click.option("--tls-cert", type=PEM_FILE, help="Client certificate for a tls:// scheduler."),
     click.option("--tls-key", type=PEM_FILE, help="Private key for the client certificate."),
     click.option("--batch", type=POSITIVE, help="Number of checks per batch (default: based on how long they take)."),
-    click.option("--json", type=OutputFile(), metavar="FILE", help="Write the report as JSON to this file."),
-    click.option("--csv", type=OutputFile(), metavar="FILE", help="Write the report as CSV to this file."),
+    click.option("--json", type=OutputFile(JSON_REPORT), metavar="FILE", help="Write the report as JSON to this file."),
+    click.option("--csv", type=OutputFile(CSV_REPORT), metavar="FILE", help="Write the report as CSV to this file."),
 )
 """The options of every sweep: where to run it, and where to write the report."""
 states_option = click.option(
@@ -232,7 +243,7 @@ def mutants(protocol_name: str, **options: Any) -> None:
 @encoding_option
 @click.option(
     "--gradebook",
-    type=OutputFile(),
+    type=OutputFile(UPLOAD),
     metavar="FILE",
     help="Write the grades to a file that you can upload. The class list must be a Moodle grading worksheet or a "
     "Canvas gradebook.",
@@ -248,11 +259,14 @@ def mutants(protocol_name: str, **options: Any) -> None:
     "repeat this option.",
 )
 @click.option(
-    "--html", type=OutputFile(), metavar="FILE", help="Write a web page that summarizes what the class got wrong."
+    "--html",
+    type=OutputFile(CLASS_PAGE),
+    metavar="FILE",
+    help="Write a web page that summarizes what the class got wrong.",
 )
 @click.option(
     "--feedback",
-    type=PATH,
+    type=OutputFile(is_feedback, dir_okay=True),
     metavar="FOLDER|FILE.zip",
     help="Write a report for each student into this folder, or into a zip file that Moodle or Canvas imports.",
 )

@@ -8,6 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.work.packs import pack_lessons
 
 ON_A_FULL_DISK = """
 import resource, signal
@@ -29,10 +31,11 @@ def test_a_failed_write_leaves_an_old_zip_file_whole(
 ) -> None:
     monkeypatch.chdir(tmp_path)
     assert CliRunner().invoke(main, ["learn", "start", LESSON]).exit_code == 0
-    Path(file).write_bytes(b"the old one")
+    assert CliRunner().invoke(main, arguments).exit_code == 0
+    old = Path(file).read_bytes()
     done = subprocess.run([sys.executable, "-c", ON_A_FULL_DISK, *arguments], capture_output=True, text=True)
     assert (done.returncode, "File too large" in done.stderr) == (2, True), done.stderr
-    assert Path(file).read_bytes() == b"the old one"
+    assert Path(file).read_bytes() == old
     assert sorted(path.name for path in tmp_path.iterdir() if path.is_file()) == [file]
 
 
@@ -45,3 +48,20 @@ def test_a_trace_of_a_newer_version_is_not_replaced(version: int, exit_code: int
     assert shown.exit_code == exit_code, shown.output
     assert ("which comes from a newer consensus-lab" in shown.output) == (version == 2)
     assert ((tmp_path / "a.trace").read_bytes() == old) == (version == 2)
+
+
+@pytest.mark.long
+def test_a_pack_is_kept_if_the_new_one_does_not_continue_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    """It may have come from the site or from another computer, under the same name."""
+    monkeypatch.chdir(tmp_path)
+    solution = find_lesson("00_ping").read("solution.py")
+    from_elsewhere = pack_lessons({"00_ping": {"exercise.py": f"{solution}\nELSEWHERE = 1\n".encode()}}, "Ada")
+    Path("Ada-consensus-lab.zip").write_bytes(from_elsewhere)
+    CliRunner().invoke(main, ["learn", "start", "00_ping"])
+    messages = []
+    for version in range(2):
+        Path("00_ping/exercise.py").write_text(f"{solution}\nVERSION = {version}\n", "utf-8")
+        messages.append(CliRunner().invoke(main, ["learn", "pack", "--all", "Ada"]).output)
+    (kept,) = Path(".consensus-lab/backups").iterdir()
+    assert kept.read_bytes() == from_elsewhere
+    assert [str(kept) in message for message in messages] == [True, False]

@@ -127,7 +127,7 @@ def test_a_file_that_lacks_an_assigned_exercise_is_listed_and_keeps_its_mark(com
         (("--lesson", "paxos", "--unit", "paxos"), "does not go with"),
         (("--replace", "all"), "--replace needs --gradebook"),
         ((*UPLOAD, "--replace", "Ada"), "--replace Ada must fit exactly one student"),
-        (("--feedback", "all.zip"), "is not feedback as this command has written it"),
+        (("--feedback", "all.zip"), "which this command reads"),
     ],
 )
 def test_a_mistake_is_refused_before_any_grading(mock_grader, options, says):

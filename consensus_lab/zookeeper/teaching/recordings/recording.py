@@ -59,7 +59,6 @@ class Recorder:
     """Writes the recording of one server. It is called with each event of the server's host."""
 
     def __init__(self, path: Path, me: Address, process: QuorumPeer, voters: Sequence[str], others: Sequence[str]):
-        refuse_other_file(path)
         self._file = open_to_append(path)  # without a buffer, because the server may be killed
         self._process = process
         self._account: Fact = []
@@ -122,16 +121,6 @@ class Recorder:
             lines = b"".join(map(line_of, news))
             self._size += len(lines)
             self._file.write(lines)
-
-
-def refuse_other_file(path: Path) -> None:
-    """Raise BadInput if a file is there that is not a recording, because events would be appended to it."""
-    if not path.is_file():
-        return
-    with path.open("rb") as file:
-        beginning = file.read(100)
-    if beginning and not re.match(rb'\[\d+, ?"\w+"', beginning):
-        raise BadInput(f"{path} is not a server's recording; name another file with --trace")
 
 
 def facts(sender: Address, message: Any, me: Address) -> Iterator[Fact]:

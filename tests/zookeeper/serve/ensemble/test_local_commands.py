@@ -7,10 +7,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.zookeeper.serve.event_files import line_of
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.on_log.ensemble import FIRST_START, JOURNAL, LogEnsemble
-from consensus_lab.zookeeper.teaching.recordings.recording import refuse_other_file
 from tests.zookeeper.serve.reserved_ports import release_ports  # noqa: F401
 
 
@@ -82,15 +80,6 @@ def test_a_server_of_multi_paxos_that_has_lost_its_journal_stays_down(
     asyncio.run(ensemble.obey(["start", "2"]))
     assert started == [1, 3]
     assert "so server 2 stays down" in output[-1]
-
-
-def test_events_are_appended_only_to_a_recording(tmp_path: Path) -> None:
-    file = tmp_path / "notes.txt"
-    file.write_bytes(line_of(["up", "n1"]))
-    refuse_other_file(file)
-    file.write_text("my notes")
-    with pytest.raises(BadInput, match="is not a server's recording"):
-        refuse_other_file(file)
 
 
 @pytest.mark.parametrize("deleted", ["server2", "server2/data"])
