@@ -79,7 +79,8 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
             workers=workers or available_cores(),
             progress=lambda done, total: progress.show("gradings", done, total),
         )
-    if not report.problems:
+    is_one_stage = lesson.is_project and bool(only)  # Running all stages would take much longer.
+    if not report.problems and not is_one_stage:
         report.problems += [Problem("", sentence) for sentence in missing_files(lesson)]
     for line in report_lines(report, only):
         click.echo(line)

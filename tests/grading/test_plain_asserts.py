@@ -1,5 +1,6 @@
 """A teacher may test an exercise with a plain `assert`, and may test one without a node."""
 
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -8,6 +9,7 @@ from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.authoring.lesson_check import as_shipped, with_solution
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import Lesson, find_lesson
+from consensus_lab.installation import python_command
 from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from tests.cli.test_commands import invoke
 from tests.grading.test_lesson_files import add
@@ -90,3 +92,29 @@ def test_feedback_tells_a_vote_that_is_never_written_from_one_that_is_not_forced
         told[report.score] = report.results[0].failure.headline
     assert "sent Accepted without writing its vote to disk at all" in told[0]
     assert "appended a record without forcing it" in told[2]
+
+
+AS_IN_A_BROWSER = """
+import json, time
+from pathlib import Path
+from types import SimpleNamespace
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.grading.workbook import Workbook
+from consensus_lab.scenarios import time_limit
+from consensus_lab.site.browser.grading.verdicts import verdict
+
+log = []
+worker = SimpleNamespace(clock=time.process_time, timer=lambda signal, seconds: 0)
+worker.tell = lambda text: log.extend(json.loads(text)["log"])
+time_limit.web_worker = worker
+book = Workbook(Lesson(Path("lessons/00_ping").absolute()), Path("mine.py").absolute())
+assert verdict(book, [], 1000, only="Counter") is None
+report = verdict(book, [{"log": log, "traces": {}}], 1000, only="Counter")
+Path("report.json").write_text(json.dumps(report), "utf-8")
+"""
+
+
+def test_the_browsers_grader_shows_the_compared_values_too(lesson: Lesson):
+    Path("mine.py").write_text(lesson.read("exercise.py").replace(QUESTION, "return nodes // 2"), "utf-8")
+    subprocess.run(python_command("-c", AS_IN_A_BROWSER), check=True)
+    assert "where 2 = majority(4)" in Path("report.json").read_text("utf-8")

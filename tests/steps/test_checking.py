@@ -190,8 +190,9 @@ def test_a_story_outside_the_lessons_folder(lesson: Lesson):
     story = (lesson.folder / "votes-twice.txt").read_text("utf-8")
     Path("elsewhere.txt").write_text(story.replace("./", "./01_mine/"), "utf-8")
     edit(lesson, "steps.toml", "votes-twice.txt", "../elsewhere.txt")
-    (problem,) = problems_of_step(lesson)
-    assert "elsewhere.txt, which students do not get" in problem
+    on_the_story, on_its_module = problems_of_step(lesson)
+    assert "elsewhere.txt, which students do not get" in on_the_story
+    assert "mine_variants.py, which students do not get" in on_its_module
 
 
 # -- the commands ------------------------------------------------------------------------------------------------------
