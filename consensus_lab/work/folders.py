@@ -343,7 +343,7 @@ def refresh_authors_copy(book: Workbook) -> None:
     """
     for name in book.lesson.files:
         original = book.lesson.folder / name
-        copy = book.exercise.with_name(name)
+        copy = book.exercise.parent / name
         if name == "exercise.py" or not original.is_file():
             continue
         with writing(copy):
@@ -352,4 +352,5 @@ def refresh_authors_copy(book: Workbook) -> None:
                 if copy.read_bytes() == content:
                     continue
                 book.back_up(copy)
+            copy.parent.mkdir(parents=True, exist_ok=True)
             write_whole(copy, content)

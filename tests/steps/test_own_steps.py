@@ -104,6 +104,15 @@ def test_an_authors_copy_follows_the_lesson_and_loses_nothing(lesson: Lesson):
     assert book.text.endswith("# my answer\n")
 
 
+def test_an_authors_copy_gets_a_picture_that_was_linked_since(lesson: Lesson):
+    book = start(lesson, Path("my_01_mine"))
+    (lesson.folder / "pictures").mkdir()
+    (lesson.folder / "pictures" / "votes.png").write_bytes(b"\x89PNG")
+    (lesson.folder / "README.md").write_text(lesson.read("README.md") + "![votes](pictures/votes.png)\n", "utf-8")
+    refresh_authors_copy(book)
+    assert Path("my_01_mine/pictures/votes.png").read_bytes() == b"\x89PNG"
+
+
 def test_the_starting_code_may_be_indented_and_its_syntax_error_is_named(lesson: Lesson):
     (step,) = steps_of(lesson).all
     edit(lesson, "steps.toml", step.start, textwrap.indent(step.start, "    "))
