@@ -84,8 +84,8 @@ START_TIME_KEY = f"{__name__}.begun"
 """The key in `click.Context.meta` for the time at which the command began."""
 EARLY_PROCESS_KEY = f"{__name__}.early_process"
 """The key in `click.Context.meta` for the process that was started for the tests of `grade`, if there is one."""
-OUTPUTS_KEY = f"{__name__}.outputs"
-"""The key in `click.Context.meta` for the files that the command line names as outputs."""
+CHECK_KEY = f"{__name__}.check"
+"""The key in `click.Context.meta` for a function that checks the whole command line before the command begins."""
 
 # Python collects garbage once more when it exits, which takes half a second after a large search. This skips that.
 atexit.register(gc.freeze)
@@ -349,15 +349,11 @@ def help_section(heading: str, *lines: str) -> str:
 
 
 class Command(click.Command):
-    """A command that refuses to begin if one of its outputs would destroy a file."""
+    """A command whose options can ask for a check of all its parameters together, as those for outputs do."""
 
     def invoke(self, ctx: click.Context) -> object:
-        if OUTPUTS_KEY in ctx.meta:
-            from consensus_lab.cli.output_options import (
-                refuse_destructive_outputs,  # Most command lines name no output.
-            )
-
-            refuse_destructive_outputs(ctx)
+        if CHECK_KEY in ctx.meta:
+            ctx.meta[CHECK_KEY](ctx)
         return super().invoke(ctx)
 
 

@@ -23,7 +23,7 @@ from typing import Any, NamedTuple
 
 import click
 
-from consensus_lab.cli import OUTPUTS_KEY
+from consensus_lab.cli import CHECK_KEY
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr
@@ -37,6 +37,8 @@ IS_FOREIGN = (
     "{option} would replace {path}, which is not an earlier output of the same kind, or has been changed since. Give "
     "the output another name, or delete that file first"
 )
+OUTPUTS_KEY = f"{__name__}.outputs"
+"""The key in `click.Context.meta` for the outputs that the command line names."""
 HEAD = 20_000
 """The bytes at the beginning of a file that tell its kind. They hold the headings of any table of ours."""
 
@@ -113,6 +115,7 @@ class OutputFile(click.Path):
             refuse_unwritable(path)
         if ctx is not None and param is not None:
             ctx.meta.setdefault(OUTPUTS_KEY, []).append(Output(path, self.kind, param))
+            ctx.meta[CHECK_KEY] = refuse_destructive_outputs
         return path
 
 
