@@ -15,6 +15,7 @@ from consensus_lab.zookeeper.testing import Ensemble, LostAnswerError, Server, s
 from tests.conftest import REPO, missing
 from tests.course.printed_examples import both, without_comments
 from tests.zookeeper.serve.apache import JAR, JARS
+from tests.zookeeper.testing.fresh import SyncingClient
 from tests.zookeeper.testing.patient import patient  # noqa: F401 - for all tests here
 
 ENGLISH, CHINESE = (guide + reference for guide, reference in zip(both("testing"), both("fixtures"), strict=True))
@@ -131,6 +132,14 @@ def semaphore(zk, undisturbed):
         assert zk.get_children("/s") == []
 
 
+def free_lock(zk, undisturbed):
+    assert zk.Lock("/l").acquire(blocking=False)
+
+
+def free_semaphore(zk, undisturbed):
+    assert zk.Semaphore("/s").acquire(blocking=False)
+
+
 def election(zk, undisturbed):
     led = []
     zk.Election("/e").run(led.append, "once")
@@ -146,16 +155,16 @@ def party(zk, undisturbed):
     assert list(group) == []
 
 
-FOUND = {each: {"wrong result"} for each in (queue_get, queue_put, repeated_locking_get)}
+FOUND = {each: {"wrong result"} for each in (queue_get, queue_put, repeated_locking_get, free_lock, free_semaphore)}
 FOUND[locking_queue] = {"ConnectionLoss"}
 
 
-@pytest.mark.soak(in_ci=["queue_get"], covering="a recipe that fails when an answer is lost")
+@pytest.mark.soak(in_ci=["queue_get", "free_lock"], covering="a recipe that fails when an answer is lost")
 @pytest.mark.usefixtures("few_objects")
 @pytest.mark.parametrize("recipe", [*FOUND, semaphore, election, party], ids=lambda recipe: recipe.__name__)
 def test_the_table_of_kazoos_recipes_is_true(recipe):
     def test(hosts):
-        zk = KazooClient(hosts)
+        zk = SyncingClient(hosts) if recipe in (semaphore, election) else KazooClient(hosts)
         zk.start()
         recipe(zk, zookeeper.undisturbed)
 

@@ -176,6 +176,12 @@ def report(tried: Tried, time_limit: float, left_out: int) -> str:
 def _advice_for_all(failures: list[Case]) -> list[str]:
     """Collect the advice for these failures, without repeating a sentence."""
     sentences: list[str] = []
+    if any(_stale_indexes(failure) for failure in failures):
+        sentences += [
+            tr("A STALE read has missed the client's own write, as it can after reconnecting to Apache's ensemble."),
+            tr("Call sync before you read to find out whether a write has worked."),
+            tr("If the request is the test's own, put it under `with zookeeper.undisturbed():`."),
+        ]
     for failure in failures:
         if failure.error is None:
             continue
@@ -250,13 +256,18 @@ def _relative_path(file: str) -> str:
     return file
 
 
+def _stale_indexes(case: Case) -> list[int]:
+    """Return the places in a case's log of the reads that have missed the write whose answer was lost."""
+    return [index for index, entry in enumerate(case.log) if isinstance(entry, Exchange) and entry.stale]
+
+
 def _log_excerpt(case: Case) -> list[str]:
     """Show the traffic around the lost answer, and the client's retry of that request.
 
     Other clients can be busy meanwhile, so the retry is shown even if it comes much later.
     """
     lost_index = case.log.index(case.request)
-    label_by_index = {lost_index: "LOST"}
+    label_by_index = {lost_index: "LOST"} | dict.fromkeys(_stale_indexes(case), "STALE")
     for index in range(lost_index + 1, len(case.log)):
         entry = case.log[index]
         if isinstance(entry, Exchange) and entry.repeats(case.request):

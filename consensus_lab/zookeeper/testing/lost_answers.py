@@ -7,6 +7,8 @@ shape, which is its operation and its paths, and by how many requests of that sh
 Which names are random is learned on the way. Suppose that the first run creates /jobs/a81f, and the second /jobs/07c3.
 The second run never makes the wanted request, so it is another run without a fault, and it shows that "a81f" is random.
 From then on, the shape of that request is "create /jobs/<any random name>".
+
+If all these runs pass, each write after which the client has read without `sync` gets one more run, with stale reads.
 """
 
 from __future__ import annotations
@@ -30,6 +32,7 @@ from consensus_lab.zookeeper.testing.answers_report import (
     worst_failure,
 )
 from consensus_lab.zookeeper.testing.causes import causes, is_skip, most_informative, timeouts_in
+from consensus_lab.zookeeper.testing.lagging import READS
 from consensus_lab.zookeeper.testing.relay import Exchange, Relay, Traffic
 from consensus_lab.zookeeper.testing.user_run import Test, UserRun, kazoo_clients
 from consensus_lab.zookeeper.wire.opcodes import OpCode
@@ -92,6 +95,8 @@ class LostAnswerSearch:
             if case.hung:  # a thread cannot be ended from outside, and it could disturb the later runs
                 raise LostAnswerError(report(tried, self._time_limit, left_out=len(numbers) - tried_count), tried)
 
+        if not tried.failures:
+            self._try_stale_reads()
         if tried.failures:
             # A test that fails whenever it is run again says nothing about lost answers, so rule that out first.
             self._run_without_fault(is_first=False)
@@ -118,14 +123,29 @@ class LostAnswerSearch:
         _demand_requests(self._tried, log)  # raises an error if the test has made none
         return self._tried
 
-    def _lose_answer_to(self, number: int) -> Case | None:
+    def _try_stale_reads(self) -> None:
+        """Repeat with stale reads each case in which they are possible. A run that fails replaces its case."""
+        tried = self._tried
+        for index, case in enumerate(tried.cases):
+            if not _reads_after_lost_write(case):
+                continue
+            stale_case = self._lose_answer_to(case.number, stale_reads=True)
+            if stale_case is None:
+                tried.missed.append(case.number)
+            elif stale_case.failed:
+                tried.cases[index] = stale_case
+                if stale_case.hung:
+                    left_out = sum(map(_reads_after_lost_write, tried.cases[index + 1 :]))
+                    raise LostAnswerError(report(tried, self._time_limit, left_out), tried)
+
+    def _lose_answer_to(self, number: int, stale_reads: bool = False) -> Case | None:
         """Run the test, lose the answer to the request with this number, and return the outcome.
 
         A run may not make that request, for example because its paths have random names. Return None if that happens in
         all attempts.
         """
         for _ in range(ATTEMPTS):
-            run, log = self._run(self._recognizer(number))
+            run, log = self._run(self._recognizer(number), stale_reads)
             for request in _candidates(log):
                 if request.lost:
                     return Case(number, request, run.error, run.hung, self._is_allowed(run.error), run, log)
@@ -192,10 +212,10 @@ class LostAnswerSearch:
         run.error.add_note("\n".join(notes))
         raise run.error
 
-    def _run(self, should_lose: Callable[[Exchange], bool]) -> tuple[UserRun, Traffic]:
+    def _run(self, should_lose: Callable[[Exchange], bool], stale_reads: bool = False) -> tuple[UserRun, Traffic]:
         """Reset the servers, and run the test once through a new relay. Return the run, and the traffic that it had."""
         self._servers.reset()
-        with Relay(self._servers.hosts, should_lose) as relay:
+        with Relay(self._servers.hosts, should_lose, stale_reads) as relay:
             run = UserRun(self._test, relay.hosts)
             # With these two functions, the relay finds the user's source lines that have made a request.
             relay.find_waiting_line = run.where
@@ -228,6 +248,13 @@ def _exchanges(log: Traffic) -> list[Exchange]:
 def _candidates(log: Traffic) -> list[Exchange]:
     """Return the requests whose answers may be lost."""
     return [exchange for exchange in _exchanges(log) if exchange.candidate]
+
+
+def _reads_after_lost_write(case: Case) -> bool:
+    """Return whether a write has lost its answer, and the next request of its client is a read by the program."""
+    requests = [request for request in _exchanges(case.log) if request.client == case.request.client]
+    later = requests[requests.index(case.request) + 1 :]
+    return case.request.has_written() and bool(later) and later[0].type in READS and later[0].candidate
 
 
 def _names_in_paths(log: Traffic) -> set[str]:

@@ -21,6 +21,7 @@ from typing import Any
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.zookeeper.client.errors import EXCEPTIONS
 from consensus_lab.zookeeper.core.requests import OPS_WITHIN, REQUEST_RECORDS, Op, decode_request
+from consensus_lab.zookeeper.testing.lagging import CREATES, LaggingFollower
 from consensus_lab.zookeeper.testing.user_run import Caller
 from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import LENGTH
@@ -43,11 +44,14 @@ class Relay:
     """Forwards clients to the servers during a `with` block. It has a port for each server, and a thread of its own.
 
     `servers` is their connect string, and `hosts` is the one that leads through the relay. `should_lose` is asked about
-    each request whose answer may be lost, in the order in which the requests arrive.
+    each request whose answer may be lost, in the order in which the requests arrive. With `stale_reads`, that request
+    is a write, and its client then reads as if it had reconnected to a follower that lags behind.
     """
 
-    def __init__(self, servers: str, should_lose: Callable[[Exchange], bool]) -> None:
+    def __init__(self, servers: str, should_lose: Callable[[Exchange], bool], stale_reads: bool) -> None:
         self.should_lose = should_lose
+        self.stale_reads = stale_reads
+        self.lagging_followers: dict[int, LaggingFollower] = {}  # by session id
         self.log: Traffic = []
         self.client_numbers: dict[int, int] = {}  # by session id; a report calls the clients 1, 2, 3 and so on
         # The threads and tasks that are inside `with undisturbed():`. While there is one, no answer is lost.
@@ -156,6 +160,7 @@ class Link:
                 frame = await self._read_frame(self._client)
                 if self._request_to_lose is None:
                     self._record_request(frame)
+                    await self._read_before_lost_write()
                     await self._send_frame(self._server, frame)
         with suppress(OSError):
             self._server.shutdown(socket.SHUT_WR)  # the client has hung up, so tell the server
@@ -178,6 +183,13 @@ class Link:
         if is_candidate and relay.should_lose(exchange):
             self._request_to_lose = exchange
 
+    async def _read_before_lost_write(self) -> None:
+        """If the next request loses its answer and stale reads are to follow, ask for the nodes that it will change."""
+        if self._request_to_lose is not None and self._relay.stale_reads:
+            follower = self._relay.lagging_followers[self._session_id] = LaggingFollower(self._request_to_lose)
+            for frame in follower.own_requests():
+                await self._send_frame(self._server, frame)
+
     async def _forward_answers(self) -> None:
         """Forward the server's frames. At the answer that must be lost, return instead, which closes the connection."""
         connect_response = await self._read_frame(self._server)
@@ -194,7 +206,9 @@ class Link:
                     exchange.where = self._relay.find_waiting_line(self._session_id)
                     exchange.lost = True
                     return
-            await self._send_frame(self._client, frame)
+            follower = self._relay.lagging_followers.get(self._session_id)
+            for outgoing in follower.frames_for_client(frame, exchange) if follower else [frame]:
+                await self._send_frame(self._client, outgoing)
 
     def _record_session(self, connect_response: bytes) -> None:
         """Learn the session from the server's first frame, and give its client a number if the session is new."""
@@ -233,7 +247,6 @@ class Link:
 MAX_DATA_SHOWN = 24
 """The number of characters of a node's data that a report shows."""
 
-CREATES = {OpCode.create, OpCode.create2, OpCode.create_container, OpCode.create_ttl}
 WRITES = {*CREATES, OpCode.set_data, OpCode.delete, OpCode.set_acl, OpCode.multi}
 
 Shape = tuple[int, tuple[tuple[str, ...], ...]]
@@ -253,6 +266,7 @@ class Exchange:
     candidate: bool  # whether its answer may be lost; not in `undisturbed`, and not after the test's end
     answer: bytes | None = field(default=None, repr=False)
     lost: bool = False
+    stale: bool = False  # the answer does not show the write whose answer was lost
     where: FrameSummary | None = None  # the user's line that has made the request, if that is known
     background: list[FrameSummary] = field(default_factory=list, repr=False)
     """For a request during `with undisturbed():`, the source lines at which other threads and tasks were waiting."""
@@ -287,6 +301,14 @@ class Exchange:
         """Return whether the same client retries the same write to the same nodes. Its data and version may be new."""
         is_same_request = (self.client, self.type, self.paths) == (earlier.client, earlier.type, earlier.paths)
         return is_same_request and self.type in WRITES
+
+    def has_written(self) -> bool:
+        """Return whether this is a write that the server has carried out."""
+        if self.type not in WRITES or self.answer is None:
+            return False
+        archive = InputArchive(self.answer)
+        error = archive.read_record(ReplyHeader).err
+        return not error and not (self.type == OpCode.multi and _error_of_multi(archive))
 
     def __str__(self) -> str:
         """Describe the request, as in ``client 1 asks to delete /a``."""

@@ -211,7 +211,8 @@ class Servers:
         Each run begins with an empty tree. `test` may be an `async def`, and must connect to the `hosts` that it is
         given. `only` has the numbers of the requests to try. A run may end with an error in `allow`, or one raised
         from it. One that takes over `time_limit` seconds hangs. Raises LostAnswerError, which names the request; a
-        failure without a fault is raised as it is.
+        failure without a fault is raised as it is. If a client reads without `sync` after a write has lost its answer,
+        a further run makes that read miss the write, as it can on Apache's ensemble.
         """
         return lose_each_answer(self, test, only, allow, time_limit, max_requests)
 

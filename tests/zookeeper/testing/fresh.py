@@ -64,3 +64,11 @@ def assert_as_new(zookeeper) -> None:
         path, stat = client.create("/number-", sequence=True, include_data=True)
     assert path == "/number-0000000000"
     assert stat.created < time.time() + DAY
+
+
+class SyncingClient(KazooClient):
+    """The client with which kazoo's lock finds its node after a lost answer, as the page on the fixtures shows it."""
+
+    def get_children(self, path, *args, **kwargs):
+        self.sync(path)
+        return super().get_children(path, *args, **kwargs)

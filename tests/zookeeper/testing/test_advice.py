@@ -105,7 +105,21 @@ def test_a_request_of_the_test_is_spared_or_its_error_caught(zookeeper):
     zookeeper.lose_each_answer(creates(zookeeper.undisturbed), only=1)
     with pytest.warns(NotTriedWarning, match="Catch the error in the test, and then check"):
         zookeeper.lose_each_answer(creates(nullcontext), allow=ConnectionLoss, only=1)
-    zookeeper.lose_each_answer(creates(lambda: suppress(ConnectionLoss)), only=1)
+
+
+def test_a_check_of_the_test_is_spared_a_stale_read(zookeeper):
+    def checks(around):
+        async def body(zk):
+            with suppress(ConnectionLoss):
+                await zk.create("/a")
+            with around():
+                assert await again(zk.exists, "/a")
+
+        return program(body)
+
+    with told("put it under `with zookeeper.undisturbed():`"):
+        zookeeper.lose_each_answer(checks(nullcontext), only=1)
+    zookeeper.lose_each_answer(checks(zookeeper.undisturbed), only=1)
 
 
 def test_one_case_fails_alone_as_it_did_among_all(zookeeper):

@@ -74,9 +74,10 @@ def test_kazoos_counter_counts_twice_and_its_clients_are_stopped(zookeeper, capl
     assert "Connection dropped" not in caplog.text
 
 
-def test_kazoos_lock_passes_although_its_node_has_a_random_name(zookeeper):
+def test_kazoos_lock_passes_with_sync_although_its_node_has_a_random_name(zookeeper):
     def lock(hosts):
-        client = kazoo(hosts)
+        client = fresh.SyncingClient(hosts)
+        client.start()
         with client.Lock("/lock"):
             pass
         with zookeeper.undisturbed():
