@@ -25,6 +25,7 @@ PARTS = (
     "liveness",
     "linearizability",
     "sweep",
+    "teaching",
     "net",
     "replicated_log",
     "opening",
