@@ -9,7 +9,7 @@ import json
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import asdict, dataclass, field, replace
-from itertools import groupby, takewhile
+from itertools import takewhile
 from typing import Any
 from xml.etree import ElementTree
 
@@ -245,9 +245,11 @@ class Report:
 
     @property
     def exercises(self) -> dict[str, tuple[Result, ...]]:
-        """The results, grouped by the name of their exercise."""
-        groups = groupby(self.results, key=lambda result: result.exercise)
-        return {name: tuple(results) for name, results in groups}
+        """The results, grouped by the name of their exercise. Its hidden tests follow its visible ones."""
+        groups: dict[str, list[Result]] = {}
+        for result in self.results:
+            groups.setdefault(result.exercise, []).append(result)
+        return {name: tuple(results) for name, results in groups.items()}
 
     @property
     def passed(self) -> tuple[str, ...]:

@@ -438,9 +438,7 @@ def exercises_of(report: Report, absent: tuple[str, ...]) -> Iterator[Row]:
 
     `absent` names the exercises that the student's file lacks. The report itself may have turned those into failures.
     """
-    exercise_names = dict.fromkeys(result.exercise for result in report.results)  # without duplicates, in order
-    for name in exercise_names:
-        results = [result for result in report.results if result.exercise == name]  # hidden tests come last
+    for name, results in report.exercises.items():
         unjudged = [result for result in results if result.status == "unjudged"]
         not_passed = [result for result in results if result.status != "pass"]
         decisive = (unjudged or not_passed or results)[0]  # the result that gives the exercise its status

@@ -230,6 +230,14 @@ def test_one_exercise_can_be_graded_alone_with_more_tests(tiny: Lesson, tmp_path
     assert report.score == 5.0
 
 
+def test_an_exercise_has_both_its_visible_and_its_hidden_tests(tiny: Lesson, tmp_path: Path):
+    hidden = "class TestCounter:\n    def test_one(self, exercise):\n        assert exercise.Counter().count(1) == 1\n"
+    (tmp_path / "hidden.py").write_text(hidden, "utf-8")
+    report = graded(tiny, "return 1", tests=tmp_path / "hidden.py")
+    assert [result.status for result in report.exercises["Counter"]].count("pass") == 2
+    assert report.passed == ("Other",), "a visible test of Counter has failed"
+
+
 def test_a_hidden_test_without_points_counts_one(tiny: Lesson, tmp_path: Path):
     hidden = "class TestOther:\n    def test_hidden(self, exercise):\n        assert exercise.Other is None\n"
     (tmp_path / "hidden.py").write_text(hidden, "utf-8")
