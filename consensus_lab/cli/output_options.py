@@ -111,6 +111,8 @@ class OutputFile(click.Path):
             return path  # The dash stands for standard output.
         if name in ("", "-"):
             self.fail(f"{name!r} is not a valid file name.", param, ctx)
+        if re.match("--?[A-Za-z]", name):
+            self.fail(f"{name!r} looks like an option. Have you left out the name of the output?", param, ctx)
         if not self.dir_okay:
             refuse_unwritable(path)
         if ctx is not None and param is not None:

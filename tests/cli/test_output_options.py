@@ -179,6 +179,11 @@ def test_a_sweep_refuses_before_it_grades(options, reason):
     assert reason in refusal(f"sweep submissions bo.py {options}")
 
 
+@pytest.mark.parametrize("line", ["run story.txt --trace --json new", "sweep submissions bo.py --feedback --csv=new"])
+def test_the_next_option_is_not_taken_for_a_forgotten_name(line):
+    assert "looks like an option" in refusal(line)
+
+
 def test_two_reports_of_one_option_need_two_names():
     assert "but so would --report" in refusal("grade bo.py --report junit new --report gradescope new")
 
