@@ -119,7 +119,7 @@ class Lesson:
     @property
     def short(self) -> str:
         """The name without its number, such as two-phase-commit."""
-        return self.name[3:].replace("_", "-")
+        return re.sub(r"^\d\d.", "", self.name).replace("_", "-")
 
     @property
     def contents(self) -> LessonFiles:

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_of, recognized
+from consensus_lab.grading.lessons import Lesson, course, find_lesson, lesson_in, lesson_of, recognized
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import PRIVATE, Workbook, local_copy, writing
 from consensus_lab.language.bad_input import BadInput
@@ -171,10 +171,18 @@ def all_workbooks(name: str, tell: Tell = _silent, assignment: Assignment | None
     with opened(Path(name)) as work:
         for unknown in work.versions(""):
             tell(tr("{file} belongs to no lesson, so it was left out.", file=unknown.shown))
-        chosen = chosen_answers(work, [lesson.name for lesson in wanted], tell, assignment)
+        names = [lesson.name for lesson in wanted]
+        if assignment is None:
+            # A teacher's lesson need not be installed, since its folder has its tests.
+            names += sorted({each.lesson for each in work.answers if _is_in_own_lesson(each)}.difference(names))
+        chosen = chosen_answers(work, names, tell, assignment)
         for about in {answers.pack.shown: answers.pack.about for answers in chosen if answers.pack}.values():
             tell(one_line(tr("Packed by {student} at {time}.", student=about.student, time=about.packed)))
         return {answers.lesson: _lasting(answers, name, tell) for answers in chosen}
+
+
+def _is_in_own_lesson(answers: Answers) -> bool:
+    return bool(answers.lesson) and answers.archive is None and lesson_in(answers.file.parent) is not None
 
 
 def chosen_answers(

@@ -290,7 +290,10 @@ def _in_its_pack(answers: Answers, packs: dict[Path, Pack]) -> Answers:
     # In a zip of its own, a pack of all lessons is level with a pack of one, although its files are a folder deeper.
     is_whole_zip = answers.archive is not None and answers.archive.shown == pack.shown
     depth = 0 if is_whole_zip else answers.depth
-    return replace(answers, pack=pack, depth=depth, lesson=folder.name if has_usual_name else answers.lesson)
+    # A student may have renamed the folder of a teacher's lesson. Its file still has the lesson's real name.
+    is_renamed = bool(answers.lesson) and not re.match(r"\d\d_", folder.name)
+    lesson = folder.name if has_usual_name and not is_renamed else answers.lesson
+    return replace(answers, pack=pack, depth=depth, lesson=lesson)
 
 
 def _is_module(answers: Answers) -> bool:

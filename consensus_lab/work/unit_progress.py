@@ -71,10 +71,10 @@ def finished_unit_notes(lesson: Lesson, passed: Collection[str]) -> list[str]:
 def progress_lines(books: Mapping[str, Workbook]) -> Iterator[str]:
     """A line for each unit that is begun in these workbooks, and one for each lesson or project without such a unit."""
     verdicts: dict[Task, str] = {}
-    for name, book in books.items():
+    for book in books.values():
         stored = book.verdicts
         for exercise in answered_in(book):
-            verdicts[Task(name, exercise)] = stored[exercise]
+            verdicts[Task(book.lesson.name, exercise)] = stored[exercise]
 
     words: dict[str, str] = {}
     for name, book in books.items():
