@@ -265,6 +265,9 @@ def lesson_after(lesson: Lesson) -> Lesson | None:
     # A project that leads back to the path must not follow its end, or the course would go in a circle.
     mentioned = [*_lessons_at(path), *(other for other in course() if other.name in _detours(path))]
     order = [*_lessons_at(path[last:]), *(other for other in course() if other not in mentioned)]
+    projects = {project.lesson for stop in path for project in stop.projects}
+    if lesson not in mentioned and lesson.name not in projects:  # A teacher's lesson prepares for none of our projects.
+        order = [other for other in order if other.name not in projects]
     if lesson in order:
         order = order[order.index(lesson) + 1 :]
     elif lesson not in mentioned:  # It is a user's lesson in some other folder.

@@ -5,7 +5,9 @@ from functools import cache
 
 import pytest
 import yaml
+from click.testing import CliRunner
 
+from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import handouts
 from consensus_lab.site.build import SOURCES
@@ -121,6 +123,15 @@ def test_the_next_lesson_follows_the_path_and_ends_with_the_projects():
 
 def test_the_commit_project_leads_back_to_the_path():
     assert lesson_after(find_lesson("20_commit")).name == "02_three_phase_commit"
+
+
+def test_a_teachers_lesson_leads_only_to_her_next_one(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("first", "second"):
+        assert CliRunner().invoke(main, ["new", "lesson", name]).exit_code == 0
+    first, second = find_lesson("01_first"), find_lesson("02_second")
+    monkeypatch.setattr("consensus_lab.steps.path.course", lambda: (first, second, *lessons()))
+    assert (lesson_after(first), lesson_after(second)) == (second, None)
 
 
 def test_a_kit_with_some_of_the_lessons_leads_through_those(monkeypatch):
