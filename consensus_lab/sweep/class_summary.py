@@ -94,7 +94,8 @@ def _remarks_on(row: Row, *, is_joined: bool) -> Iterator[str]:
 
 def _decisions(sweep: Sweep, everyone: Submissions) -> Iterator[str]:
     rows = sorted(sweep.tally.rows, key=lambda row: row["student"])
-    yield from unmatched(rows, sweep.missing)
+    # After Ctrl-C, the students without a result would look as if they had handed in nothing.
+    yield from unmatched(rows, [] if sweep.interrupted and sweep.missing else sweep.missing)
 
     graded = {row["student"] for row in rows if has_score(row)}
     scores = {row["student"]: row["score"] for row in rows}

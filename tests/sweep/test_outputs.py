@@ -56,6 +56,7 @@ def test_an_incomplete_grading_writes_only_partial_reports_and_can_be_resumed(op
     assert (shown.exit_code, "g.partial.csv" in shown.stderr) == (3, True)
     assert before.items() <= files().items()
     assert files().keys() - before.keys() == {*PARTIAL, Path("kept")}
+    assert ("no result for" in shown.output) == is_lost, "after Ctrl-C, the others were just not graded yet"
 
     assert "2 batches" in grade_class(*options, "--resume", "kept").output
     assert len(json.loads(Path("g.json").read_text("utf-8"))["rows"]) == 3
