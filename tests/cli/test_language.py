@@ -8,7 +8,9 @@ from importlib import import_module
 import pytest
 from click.testing import CliRunner
 
+from consensus_lab.grading.pytest_plugin.items import describe_test
 from consensus_lab.language import catalogue, sentences
+from consensus_lab.language.sentences import translated
 
 RUN = ("run", "ping/answered", "--quiet")
 
@@ -78,6 +80,15 @@ def test_who_reads_english_does_not_wait_for_the_translations():
     program = "import sys; from consensus_lab.cli import main; main(['scenarios', 'ping'], standalone_mode=False)"
     program += "; sys.exit('polib' in sys.modules)"
     subprocess.run([sys.executable, "-c", program], check=True, stdout=subprocess.DEVNULL)
+
+
+def test_the_name_of_a_teachers_test_is_not_half_translated(chinese, request):
+    def test_four_nodes(): ...
+
+    chinese({"{count} nodes": "{count} 个节点"})
+    item = pytest.Function.from_parent(request.node.parent, name="test_four_nodes", callobj=test_four_nodes)
+    assert translated("Four nodes") != "Four nodes"
+    assert describe_test(item)["name"] == "Four nodes"
 
 
 def test_values_are_put_into_the_sentence_of_either_language(chinese):

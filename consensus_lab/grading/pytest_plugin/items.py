@@ -37,7 +37,8 @@ def describe_test(item: pytest.Item) -> CollectedTest:
     """Gather what a report shows of a test besides its result, such as its name, its exercise and its points."""
     mark = points_mark(item)
     function = item.function if isinstance(item, pytest.Function) else None
-    name = translated(first_line(function) or sentence_of(item.name))
+    # A function's name has no values in it. So "Four nodes" must not be translated as if it were "{count} nodes".
+    name = translated(first_line(function)) or tr(sentence_of(item.name))
     if hasattr(item, "callspec"):  # The test is parametrized, so the id of its parameters is added to its name.
         name += tr(f": {item.callspec.id}")  # A translation may have another colon.
     return {
