@@ -153,7 +153,7 @@ def closing_lines(book: Workbook, report: Report, notes: Iterable[str]) -> Itera
     yield from indented([*borrowed_answers_note, *report.notes, *notes])
     for finding in lint_quietly(book):
         yield f"  lint: {finding}".replace("\n", "\n  ")
-    if report.absent:
+    if report.absent or not book.absent:
         yield from indented(offer_absent_exercises(book))
     yield from advice(book, report)
 
@@ -631,12 +631,14 @@ def open_extras(book: Workbook) -> list[Exercise]:
 
 
 def offer_absent_exercises(book: Workbook) -> Iterator[str]:
-    """Name the exercises that the student's copy of an earlier release lacks, and say how to get them."""
+    """Name the exercises or the corrections that the student's copy lacks, and say how to get them."""
     for exercise in book.absent:
         sentence = "The lesson has an exercise that your file does not have: {number} {name}."
         yield tr(sentence, number=exercise.number, name=exercise.name)
     if book.absent:
         yield tr("To add the new material and keep your answers: consensus-lab learn add {typed}", typed=book.typed)
+    elif notice := book.update_notice:
+        yield notice
 
 
 def added_lines(book: Workbook, added: tuple[Exercise, ...]) -> Iterator[str]:

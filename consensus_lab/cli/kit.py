@@ -29,6 +29,7 @@ from consensus_lab.grading.grade import GraderFailed, try_tests
 from consensus_lab.grading.handing_out import in_brief, notes_on
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.workbook import writing
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.whole_files import write_whole
 from consensus_lab.work.assignments import Assignment
@@ -138,6 +139,7 @@ def github(lesson: str, folder: str | None, package: str | None, whole_path: boo
     """
     assignment = assignment_from(whole_path, units)
     target = target_of(lesson, folder, "FOLDER", FOLDER, assignment)
+    refuse_lesson_as_output(target, example="kit github LESSON assignment/")
     with writing(target):
         if assignment is not None:
             name = assignment.name
@@ -154,6 +156,15 @@ def github(lesson: str, folder: str | None, package: str | None, whole_path: boo
         print_notes(assigned, with_package=False)
     else:
         print_notes_on_wheel(assigned)
+
+
+def refuse_lesson_as_output(folder: Path, example: str) -> None:
+    """Raise BadInput if a lesson stands in the place of the output folder, which is easy to forget."""
+    if os.path.isfile(folder / "exercise.py"):
+        raise BadInput(
+            f"{folder} is a lesson or a student's work, so nothing was written there. Name a separate folder for the "
+            f"kit, as in: consensus-lab {example}"
+        )
 
 
 def instructions_for(assignment: Assignment) -> str:
@@ -176,6 +187,7 @@ def package(folder: Path, lessons: tuple[str, ...]) -> None:
     files that the lesson uses. Its version has the name of FOLDER and a checksum, so installing a corrected wheel
     replaces the earlier one. Students see that version with 'consensus-lab --version'.
     """
+    refuse_lesson_as_output(folder, example="kit package handout/ LESSON")
     own_lessons = [find_lesson(name) for name in lessons]
     built = wheel(*own_lessons, label=folder.resolve().name)
     file = folder / built.file_name

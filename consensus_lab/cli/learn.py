@@ -26,7 +26,7 @@ from consensus_lab.cli.learn_reading import part_for_hints
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.authoring.readiness import require_blank
+from consensus_lab.grading.authoring.readiness import require_ready
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.handing_out import notes_on_files
@@ -367,7 +367,7 @@ def start_command(lesson: str, folder: Path | None, force: bool) -> None:
     is_authors = chosen.own and bool(chosen.secrets)
     if is_authors:
         with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
-            require_blank(chosen)
+            require_ready([chosen])
     book = start(chosen, target.exercise.parent, force=force)
     if chosen.is_project:
         heading = tr("{title}: {exercises} stages\n", title=chosen.title, exercises=len(chosen.exercises))
@@ -407,20 +407,26 @@ def after_starting(book: Workbook, answers_before: int, *, force: bool) -> list[
     return ["", sentence] if sentence else []
 
 
-@command.subcommand("Add the exercises that are missing from your copy.", "learn add election", "learn add .")
+@command.subcommand("Add new exercises and corrections to your copy.", "learn add election", "learn add .")
 @click.argument("lesson")
 def add_command(lesson: str) -> None:
-    """Add any exercises that are new in LESSON since you started it. Your answers are not changed.
+    """Bring your copy of LESSON up to date, with any new exercises and corrections. Your answers are not changed.
 
-    The lesson's README, hints and tests are replaced with the current versions, and each file is backed up first.
+    If the lesson's README, hints, tests or data have changed, they are replaced. Each file is backed up first.
     """
     book = open_workbook(lesson, tell, to_change=True)
     require_started(book)
     added = book.add_absent()
     if added:
         print_lines(*added_lines(book, added))
-    else:
-        print_lines(tr("The lesson has no new exercise."))
+        return
+    print_lines(tr("The lesson has no new exercise."))
+    updated = book.update_files()
+    if updated:
+        print_lines(tr("These files are now up to date: {files}", files=tr(", ").join(updated)))
+    for name, backup in updated.items():
+        if backup is not None:
+            print_lines(tr("Anything that you wrote in {file} is kept in {backup}.", file=name, backup=backup))
 
 
 @command.subcommand("Fill in the exercises that repeat your earlier work.", "learn fill ensemble")
@@ -593,11 +599,11 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
     if not named:
         raise click.UsageError("Missing argument 'EXERCISE'.")
     exercise = book.lesson.exercise_named(named)
+    our_solution = book.lesson.solution(exercise)
     if exercise.name not in book.once_passed and not anyway:
         grade_command = f"consensus-lab grade {lesson} {exercise.number}"
         sentence = "exercise {number} has not passed yet: run '{grading}' first, or add --anyway"
         fail(tr(sentence, number=exercise.number, grading=grade_command))
-    our_solution = book.lesson.solution(exercise)
     # `asked` names the methods to write. A solution has its explanation in `reasons`, and its code in `rule`.
     click.secho(f"{exercise.asked}: {exercise.question}\n", bold=True)
     print_lines(*paragraphs(our_solution.reasons), "", our_solution.rule)
@@ -605,10 +611,10 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
 
 def show_whole_solution(book: Workbook, anyway: bool) -> None:
     """Print the solution of a project. Its code is not wrapped, so that it can be saved and run."""
+    our_solution = book.lesson.solution(book.next)  # All stages have the same solution.
     if not book.is_finished and not anyway:
         grade_command = f"consensus-lab grade {book.typed}"
         fail(tr("not all stages have passed yet: run '{grading}' first, or add --anyway", grading=grade_command))
-    our_solution = book.lesson.solution(book.next)  # All stages have the same solution.
     print_lines(*paragraphs(our_solution.reasons))
     click.echo(f"\n{our_solution.rule}")
 

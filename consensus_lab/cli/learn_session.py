@@ -516,7 +516,7 @@ class LearnSession:
             yield from (tr("You don't have to type this. Press f to fill it in."), "")
         elif self.exercise.warm_up and not self.has_passed:
             yield from (tr("This is a warm-up. Press n to skip it; you can come back for its points."), "")
-        if self.is_absent:
+        if self.is_absent or not self.book.absent:
             yield from with_blank_line(grade_report.offer_absent_exercises(self.book))
         yield from with_blank_line(self.news)
 
@@ -726,14 +726,19 @@ class LearnSession:
         book = self.book
         if book.lesson.is_project and not book.is_finished:
             yield tr("You can see our solution when all stages have passed. Press h for a hint.")
-        elif book.lesson.is_project:
-            yield from paragraphs(book.lesson.solution(book.next).reasons)
-            yield from ("", tr("The whole file: consensus-lab learn solution {typed}", typed=book.typed))
-        elif not self.has_passed:
+        elif not book.lesson.is_project and not self.has_passed:
             yield tr("You can see the solution when your answer has passed. Press h for a hint.")
         else:
-            solution = book.lesson.solution(self.exercise)
-            yield from [*paragraphs(solution.reasons), "", *solution.rule.splitlines()]
+            try:
+                solution = book.lesson.solution(self.exercise)
+            except BadInput as error:
+                yield str(error)
+                return
+            yield from (*paragraphs(solution.reasons), "")
+            if book.lesson.is_project:
+                yield tr("The whole file: consensus-lab learn solution {typed}", typed=book.typed)
+            else:
+                yield from solution.rule.splitlines()
 
     def _play_command(self, *, from_start: bool = False) -> str:
         """Return the arguments of the command that opens the failing run, or an empty text if there is no such run."""

@@ -16,7 +16,7 @@ from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.adopting import adopt
 from consensus_lab.grading.authoring.lesson_check import LessonReport, Problem, check_lesson, incomplete
-from consensus_lab.grading.authoring.readiness import missing_files
+from consensus_lab.grading.authoring.readiness import LACKS_A_FILE, missing_files
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import EQUIVALENT, STEPS, Exercise, Lesson, find_lesson, lesson_in, lessons
@@ -51,6 +51,7 @@ def command() -> None:
 @click.option(
     "--workers", type=click.IntRange(1, 64), help="Number of answers to grade in parallel (default: one per core)."
 )
+@exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE)
 def check(folder: str, exercise: str, workers: int | None) -> None:
     """Check the lesson in FOLDER, or check only the wrong answers to one EXERCISE.
 
@@ -71,16 +72,12 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
     lesson = lesson_in(Path(folder)) or find_lesson(folder)
     only = lesson.exercise_named(exercise).name if exercise else ""
     steps = [step for step in steps_of(lesson).all if not only or step.exercise == only]
-    run_checks = check_project if lesson.is_project else check_lesson
-    with ProgressLine() as progress:
-        report = run_checks(
-            lesson,
-            only=only,
-            workers=workers or available_cores(),
-            progress=lambda done, total: progress.show("gradings", done, total),
-        )
+    report = _checked(lesson, only, workers or available_cores())
     is_one_stage = lesson.is_project and bool(only)  # Running all stages would take much longer.
-    if not report.problems and not is_one_stage:
+    if any(LACKS_A_FILE.search(problem.what) for problem in report.problems):
+        # Those problems name a temporary folder, and not the remedy.
+        report.problems = [Problem("", sentence) for sentence in missing_files(lesson)] or report.problems
+    elif not report.problems and not is_one_stage:
         report.problems += [Problem("", sentence) for sentence in missing_files(lesson)]
     for line in report_lines(report, only):
         click.echo(line)
@@ -88,6 +85,20 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
     for note in notes_on([lesson]):
         click.echo(note, err=True)
     sys.exit(ExitCode.SUCCESS if report.is_good and are_steps_good else ExitCode.FAILED)
+
+
+def _checked(lesson: Lesson, only: str, workers: int) -> LessonReport:
+    """Run the checks of a lesson or a project. Raises GraderFailed, unless the tests merely lack a file."""
+    run_checks = check_project if lesson.is_project else check_lesson
+    try:
+        with ProgressLine() as progress:
+            return run_checks(
+                lesson, only=only, workers=workers, progress=lambda done, total: progress.show("gradings", done, total)
+            )
+    except GraderFailed as error:
+        if not LACKS_A_FILE.search(str(error)):
+            raise
+        return LessonReport(lesson, [Problem("", str(error))])
 
 
 @command.subcommand("Make your changes to a template part of the course.", "lesson adopt lessons/03_paxos")
@@ -260,13 +271,18 @@ def _exercise_lines(report: LessonReport, exercise: Exercise) -> Iterator[str]:
         yield f"  · {exercise.number} {exercise.name}: no known bug tests this stage"
         return
 
+    details = _counts_text(refuted_count, len(accepted), crashed_count)
     if problems or accepted:
         sign = "✗"
     elif refuted_count:
         sign = "✓"
+    elif report.problems or report.lesson.is_project:
+        sign = "·"
+        details = details or ": not tested with wrong answers yet"
     else:
-        sign = "·"  # Wrong answers are not tried until the rest of the lesson is complete.
-    yield f"  {sign} {exercise.number} {exercise.name}{_counts_text(refuted_count, len(accepted), crashed_count)}"
+        sign = "✓"
+        details = ": your solution passes; to test the tests, too, write a wrong answer in wrong_answers.py"
+    yield f"  {sign} {exercise.number} {exercise.name}{details}"
     for description in problems:
         yield f"      {description}"
     for wrong_answer in accepted:

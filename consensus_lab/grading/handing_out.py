@@ -22,7 +22,8 @@ LEFT_OUT = (
 NO_ORIGINAL = "{file} has no original with the same exercises. To give it one, run: {command}"
 UNUSED = "Left out of {folder}, because the lesson does not use them: {files}"
 SOLUTIONS_IN_USE = "Left out of {folder}, because solutions and their copies are never handed out: {files}"
-MOST_NAMED = 8
+BROUGHT_IN = "Students get these files of {folder}, because a folder or a pattern in HANDED_OUT has them: {files}"
+MOST_NAMED = 40
 
 
 def notes_on(lessons: Iterable[Lesson], hidden_tests: Path | None = None) -> Iterator[str]:
@@ -42,7 +43,7 @@ def notes_on(lessons: Iterable[Lesson], hidden_tests: Path | None = None) -> Ite
 
 
 def notes_on_files(lesson: Lesson, hidden_tests: Path | None = None) -> Iterator[str]:
-    """Yield the sentences that name what is left out of a lesson's folder. An autograder may have `hidden_tests`."""
+    """Yield the sentences on what is left out, and what a pattern brings in. An autograder may have `hidden_tests`."""
     folder = relative_to_cwd(lesson.folder)
     withheld = lesson.contents.solutions_in_use
     unused = [name for name in lesson.contents.left_out if name not in withheld]
@@ -51,6 +52,8 @@ def notes_on_files(lesson: Lesson, hidden_tests: Path | None = None) -> Iterator
         in_autograder = [hidden_tests.resolve(), *((lesson.folder / name).resolve() for name in used)]
         places = {name: (lesson.folder / name).resolve() for name in unused}
         unused = [name for name in unused if not any(file.is_relative_to(places[name]) for file in in_autograder)]
+    if brought_in := lesson.contents.brought_in_unnamed:
+        yield tr(BROUGHT_IN, folder=folder, files=in_brief(brought_in))
     if unused:
         yield tr(UNUSED, folder=folder, files=in_brief(unused))
     if withheld:
@@ -58,7 +61,7 @@ def notes_on_files(lesson: Lesson, hidden_tests: Path | None = None) -> Iterator
 
 
 def in_brief(names: Sequence[str]) -> str:
-    """List some files, of which only the first few are named."""
+    """List some files, of which only the first ones are named if there are very many."""
     named = ", ".join(map(one_line, names[:MOST_NAMED]))
     if len(names) <= MOST_NAMED:
         return named

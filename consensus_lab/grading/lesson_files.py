@@ -23,6 +23,7 @@ from urllib.parse import unquote
 
 from consensus_lab.grading.exercise_text import Function, imported_names, parse
 from consensus_lab.grading.originals import UNPARSABLE
+from consensus_lab.grading.paths_in_code import PathsInCode
 from consensus_lab.grading.projects.outline import names_in
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import read_text
@@ -131,10 +132,35 @@ class LessonFiles:
                 yield name
 
     @property
+    def patterns(self) -> tuple[str, ...]:
+        """The entries of HANDED_OUT."""
+        return _references_in(self._text("test_exercise.py")).patterns
+
+    @property
     def named_but_missing(self) -> tuple[str, ...]:
         """The entries of HANDED_OUT that match no file of the folder."""
-        patterns = _references_in(self._text("test_exercise.py")).patterns
-        return tuple(pattern for pattern in patterns if not any(self._matching(pattern)))
+        return tuple(pattern for pattern in self.patterns if not any(self._matching(pattern)))
+
+    @property
+    def brought_in_unnamed(self) -> tuple[str, ...]:
+        """The files that are on the list because a folder or a pattern in HANDED_OUT stands for them."""
+        patterns = self.patterns
+        matches = {name for pattern in patterns for name in self._matching(pattern)}
+        return tuple(sorted(self._without_solutions(matches.difference(patterns, FILES))))
+
+    def data_within_reach_of(self, code: str) -> Iterator[str]:
+        """The data that is left out, but that some tests may open by a name that they compute.
+
+        That is nothing unless they ask where they are. A folder counts only if they mention it.
+        """
+        if "__file__" not in code:
+            return
+        for entry in self.left_out:
+            if not entry.endswith("/"):
+                names: Iterable[str] = [entry]
+            else:
+                names = self._matching(entry) if entry.partition("/")[0] in code else []
+            yield from self._without_solutions(name for name in names if not name.endswith(".py"))
 
     # -- references ----------------------------------------------------------------------------------------------------
 
@@ -257,9 +283,11 @@ class _References:
         except UNPARSABLE:
             return
         self.patterns = names_in(module, HANDED_OUT)
+        paths = PathsInCode(module)
+        self.names.update(paths.joined)
         for node in ast.walk(module):
             match node:
-                case ast.Constant(value=str(text)):
+                case ast.Constant(value=str(text)) if node not in paths.inside_folders:
                     self.names.update(NAMED_MODULE.findall(text))
                     if re.fullmatch(r"[^\n\0]{1,200}\.\w+", text):
                         self.names.add(text)

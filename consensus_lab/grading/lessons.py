@@ -24,6 +24,7 @@ from types import ModuleType
 from typing import NamedTuple
 
 import consensus_lab
+from consensus_lab.grading.course_solutions import COURSE_SOLUTIONS
 from consensus_lab.grading.exercise_text import Function, Solution, definitions_of, parse, solution_in
 from consensus_lab.grading.lesson_files import FILES as FILES
 from consensus_lab.grading.lesson_files import STEPS as STEPS
@@ -34,7 +35,7 @@ from consensus_lab.grading.projects.outline import names_in, stages_in
 from consensus_lab.installation import LESSONS, PROTOCOLS, offered
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import summary_line
-from consensus_lab.language.sentences import in_paragraphs, language, translated
+from consensus_lab.language.sentences import in_paragraphs, language, tr, translated
 from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.scenarios.descriptor import gives_way
 from consensus_lab.scenarios.user_files import nearest, read_text
@@ -46,6 +47,7 @@ HOMES = (PACKAGE / "_lessons", PACKAGE.parent / "lessons")
 """The folder of the lessons in a wheel, and in a checkout."""
 CHINESE = ("README.zh.md", "hints.zh.md")
 """The handouts in Chinese. A lesson may have them, and then a student gets them, too."""
+NOT_PUBLISHED = "Your teacher has not published the solution to {name}."
 PATH = "path.toml"
 """The file beside the built-in lessons that states the path through them. `steps.path` reads it."""
 UNITS = "units"
@@ -384,9 +386,10 @@ class Lesson:
                 yield section.split()[0], subsection
 
     def solution(self, exercise: Exercise) -> Solution:
-        """The solution of an exercise, from solution.py. If it is not there, the method of the base class is shown.
+        """The solution of an exercise, from solution.py. Raises BadInput if it is not published.
 
-        Each exercise overrides a method of one of the library's classes, so the library has a right answer, too.
+        An exercise of the course overrides a method of the library, which is shown if solution.py is not there. No
+        method stands in for a teacher's own solution.
         """
         if self.is_project:
             return self._project_solution()
@@ -395,9 +398,13 @@ class Lesson:
             solution = solution_in(self.read(SOLUTIONS), exercise.name, exercise.rules)
             if solution is not None:
                 return solution
-        exercise_class = getattr(self.load_blanks(), exercise.name)
-        library_class = exercise_class.__mro__[1]  # its direct base class
-        rule = getattr(library_class, exercise.rule)
+        rule = None
+        if not self.own and exercise.name in COURSE_SOLUTIONS.get(self.name, {}):
+            library_class = getattr(self.load_blanks(), exercise.name).__mro__[1]  # its direct base class
+            rule = getattr(library_class, exercise.rule, None)
+        rule = rule.fget if isinstance(rule, property) else rule
+        if not inspect.isroutine(rule):
+            raise BadInput(tr(NOT_PUBLISHED, name=exercise.name))
         # `cleandoc` removes the common indentation, but ignores the first line for that. So an empty line is put first.
         source = inspect.cleandoc("\n" + inspect.getsource(rule))
         # The method's docstring serves as the explanation.
@@ -406,7 +413,7 @@ class Lesson:
     def _project_solution(self) -> Solution:
         """The whole file of a project's solution. The explanation is its docstring, after the first paragraph."""
         if not (self.folder / SOLUTIONS).is_file():
-            raise BadInput(f"this installation has no solution for {self.name}: ask your teacher")
+            raise BadInput(tr(NOT_PUBLISHED, name=self.name))
         module = self.parsed(SOLUTIONS)
         docstring = ast.get_docstring(module) or ""
         docstring_end = module.body[0].end_lineno if docstring else 0

@@ -29,7 +29,7 @@ from consensus_lab.grading.exercise_text import (
     with_plain_line_ends,
 )
 from consensus_lab.grading.judged import summed, survived
-from consensus_lab.grading.lessons import DEFINED, PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
+from consensus_lab.grading.lessons import DEFINED, PATH, SOLUTIONS, STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.originals import is_only_reworded, is_taken_as_shipped, original_file
 from consensus_lab.grading.own_modules import imported_texts
 from consensus_lab.grading.projects.used_files import companions, handed_in_as, own_modules, used_files
@@ -55,6 +55,8 @@ if TYPE_CHECKING:
 PRIVATE = ".consensus-lab"
 ORIGINAL = "original_exercise.py"
 """The file in the private folder that has the blanks of a lesson which is not installed."""
+GIVEN = "given.json"
+"""The file in the private folder that has a checksum of each file as the student has got it."""
 ORIGIN = "origin"
 """The entry of state.json by which a folder is recognized after it has been moved or copied."""
 RUNNABLE = "runnable"
@@ -66,6 +68,10 @@ VERSION = 1
 NEVER_CHANGED = (
     "{file} is where the lesson itself lives, so only a reset changes it. To go on in a copy, run: consensus-lab "
     "learn start {name}"
+)
+OUTDATED = (
+    "Your copy differs from the installed lesson in {files}. To update it and keep your answers: consensus-lab learn "
+    "add {typed}"
 )
 StoredVerdict = Literal["passed", "failed", "untested"]
 
@@ -568,8 +574,92 @@ class Workbook:
             for path in (*_changed_files(self.lesson, folder, handouts), self.exercise):
                 self.back_up(path)
             write_whole(self.exercise, self._with_shipped(added))
-            _hand_out(self.lesson, handouts, folder)
+            self.receive(handouts)
         return added
+
+    # -- corrections -------------------------------------------------------------------------------------------------
+
+    @property
+    def outdated(self) -> tuple[str, ...]:
+        """The files, other than exercise.py, that the lesson has changed or gained since the student got them.
+
+        In a folder without a record of what was given, any changed file counts. Its tests don't, because students add
+        their own there, and are graded by the lesson's anyway.
+        """
+        given = self._given
+        if given:
+            return tuple(name for name in self._unlike_lesson if given.get(name) != self._checksum_of_handout(name))
+        present = [name for name in self._unlike_lesson if os.path.isfile(self.exercise.parent / name)]
+        return tuple(name for name in present if name != "test_exercise.py")
+
+    @property
+    def update_notice(self) -> str:
+        """A sentence that says how to update the `outdated` files, or "" if there are none."""
+        names = self.outdated
+        return tr(OUTDATED, files=tr(", ").join(names), typed=self.typed) if names else ""
+
+    def update_files(self) -> dict[str, Path | None]:
+        """Replace the outdated files, and bring back missing ones. A file that only the student has changed stays.
+
+        Returns their names, each with the path of its backup if it may have had changes of the student's.
+        """
+        given = self._given
+        names = [
+            name
+            for name in self._unlike_lesson
+            if given.get(name) != self._checksum_of_handout(name) or not os.path.exists(self.exercise.parent / name)
+        ]
+        updated: dict[str, Path | None] = dict.fromkeys(names)
+        with writing(self.exercise.parent):
+            for name in names:
+                file = self.exercise.parent / name
+                if file.exists():
+                    backup = self.back_up(file)
+                    if _checksum_of_lines(file.read_bytes()) != given.get(name):
+                        updated[name] = backup
+            self.receive(names)
+        return updated
+
+    def receive(self, names: Sequence[str]) -> None:
+        """Write these files of the lesson into the student's folder, and record the lesson's state. Raises OSError."""
+        for name in names:
+            file = self.exercise.parent / name
+            file.parent.mkdir(parents=True, exist_ok=True)
+            write_whole(file, _for_students(self.lesson, name))
+        if names:
+            checksums = {name: self._checksum_of_handout(name) for name in self.lesson.files}
+            with suppress(OSError):  # The folder works without this record.
+                remembered.store(self.private / GIVEN, {"lesson": self.lesson.name, "files": checksums})
+
+    @property
+    def _given(self) -> dict[str, str]:
+        stored = remembered.recall(self.private / GIVEN) or {}
+        files = stored.get("files")
+        return files if stored.get("lesson") == self.lesson.name and isinstance(files, dict) else {}
+
+    def _checksum_of_handout(self, name: str) -> str:
+        return _checksum_of_lines(_for_students(self.lesson, name))
+
+    @property
+    def _unlike_lesson(self) -> list[str]:
+        """The lesson's further files that this folder lacks or has changed. Empty unless it is a student's copy."""
+        folder = self.exercise.parent
+        is_whole_folder = self.exercise.name == "exercise.py" and os.path.isfile(folder / "test_exercise.py")
+        is_authors = os.path.isfile(folder / SOLUTIONS) and not self._given
+        if not is_whole_folder or is_authors or self.is_template or folder.resolve() == self.lesson.folder.resolve():
+            return []
+        names = [name for name in self.lesson.files if os.path.isfile(self.lesson.folder / name)]
+        return [name for name in names if name != "exercise.py" and not self._has_current(name)]
+
+    def _has_current(self, name: str) -> bool:
+        """A starter repository has a handout as it is shipped, with its links to the chapters."""
+        try:
+            checksum = _checksum_of_lines((self.exercise.parent / name).read_bytes())
+        except OSError:
+            return False
+        return checksum in (self._checksum_of_handout(name), _checksum_of_lines(self.lesson.shipped_bytes(name)))
+
+    # -- the student's file ------------------------------------------------------------------------------------------
 
     def _with_shipped(self, exercises: Iterable[Exercise]) -> bytes:
         """The student's file with these exercises reset to their originals. All other bytes stay as they are."""
@@ -685,6 +775,11 @@ def _checksum(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()[:16]
 
 
+def _checksum_of_lines(data: bytes) -> str:
+    """On Windows, git and editors may change the line ends of a file that nobody has edited."""
+    return _checksum(data.replace(b"\r\n", b"\n"))
+
+
 def _is_writable(folder: Path) -> bool:
     """Whether files can be written into a folder. If it does not exist yet, it must be possible to create it."""
     existing = next(path for path in (folder, *folder.absolute().parents) if path.exists())
@@ -709,18 +804,12 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
         folder.mkdir(parents=True, exist_ok=True)
         for path in changed:
             book.back_up(path)
-        _hand_out(lesson, lesson.files, folder)
+        book.receive(lesson.files)
         if lesson.own:
             book.private.mkdir(exist_ok=True)
             write_whole(book.private / ORIGINAL, lesson.read("exercise.py"))
     book.remember(**book.blank)  # This erases the results of an earlier start.
     return book
-
-
-def _hand_out(lesson: Lesson, names: Iterable[str], folder: Path) -> None:
-    for name in names:
-        (folder / name).parent.mkdir(parents=True, exist_ok=True)
-        write_whole(folder / name, _for_students(lesson, name))
 
 
 def _for_students(lesson: Lesson, name: str) -> bytes:

@@ -27,6 +27,8 @@ HOW_TO_NAME = (
     "If students need a further file, keep it in the lesson's folder and name it in test_exercise.py, as in "
     f'{HANDED_OUT} = ("cases.json", "helpers.py").'
 )
+TEMPORARY_FOLDER = re.compile(r"'[^']*consensus-lab-\w+[/\\]+")
+"""Matches the beginning of a quoted path in the folder in which the tests have run."""
 LACKS_A_FILE = re.compile(r"FileNotFoundError|ModuleNotFoundError|No such file")
 
 
@@ -96,6 +98,8 @@ def missing_files(lesson: Lesson, hidden_tests: Path | None = None) -> Iterator[
         if lesson.contents.left_out:
             yield f"These files are left out: {in_brief(lesson.contents.left_out)}."
         yield HOW_TO_NAME
+        if hidden_tests is not None:
+            yield f"If only your hidden tests need it, put {HANDED_OUT} into their file, and students won't get it."
 
 
 def _may_lack_a_file(lesson: Lesson) -> bool:
@@ -121,7 +125,7 @@ def _why_list_is_too_short(lesson: Lesson, hidden_tests: Path | None) -> str:
     for test, message in failures.items():
         if test not in failures_with_all_files or LACKS_A_FILE.search(message):
             first_line = message.partition("\n")[0]
-            return first_line.replace(str(copy.folder), lesson.name)
+            return TEMPORARY_FOLDER.sub("'", first_line.replace(str(copy.folder), lesson.name))
     return ""
 
 

@@ -55,7 +55,7 @@ def decorator_arguments(definition: ast.ClassDef | Function, name: str) -> Decor
 
 def names_in(tests: ast.Module, constant: str) -> tuple[str, ...]:
     """Return the texts in a constant such as ``USES = ("21_log",)``, or () if it is not defined. Raises BadInput."""
-    for node in tests.body:
+    for node in reversed(tests.body):  # As in Python, the last assignment counts.
         if isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == constant:
             value = _literal(node.value, constant)
             if isinstance(value, tuple | list):

@@ -103,6 +103,8 @@ class PlainRun:
                 raise parent.CollectError(str(error)) from None
             self.notes += [str(error), tr(IN_THIS_PROCESS)]
             return None
+        if notice := book.update_notice:
+            self.notes.append(notice)
         is_debugged = _is_debugged(parent.config, exercise)
         if is_debugged:
             self.notes.append(tr(IN_THIS_PROCESS))

@@ -155,6 +155,13 @@ class ChildProcesses:
         names = set(lesson.files_for_tests)
         if self.orders.is_additional:
             names.update(lesson.contents.used_by_code(self.text))
+        # Students read the messages of the visible tests, so those must not come upon data that is kept back.
+        keeps_data_back = bool(self.orders.hidden) or bool(lesson.contents.patterns)
+        if self.orders.is_additional or not keeps_data_back:
+            closed = [Path(path).resolve() for path in self.orders.hidden]
+            for name in lesson.contents.data_within_reach_of(self.text):
+                if not any(map((lesson.folder / name).resolve().is_relative_to, closed)):
+                    names.add(name)
         for name in names:
             copy = folder / name
             is_module = name.endswith(".py") and "/" not in name

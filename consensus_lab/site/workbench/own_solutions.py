@@ -13,11 +13,11 @@ from functools import lru_cache
 from pathlib import Path
 from zlib import crc32
 
+from consensus_lab.grading.course_solutions import COURSE_SOLUTIONS
 from consensus_lab.grading.exercise_text import Function, class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson, lessons, names_of
 from consensus_lab.language.catalogue import ENGLISH, speaking
 from consensus_lab.site.sources import BuildFailed, read_yaml
-from consensus_lab.site.workbench.course_solutions import COURSE_SOLUTIONS
 
 OPTION = "--publish-solutions"
 SETTING = "publish_solutions"

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from bs4 import BeautifulSoup
 
+from consensus_lab.grading.course_solutions import COURSE_SOLUTIONS
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.site import laboratory
 from consensus_lab.site.__main__ import main
@@ -15,7 +16,6 @@ from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.edition import Edition
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.sources import BuildFailed
-from consensus_lab.site.workbench.course_solutions import COURSE_SOLUTIONS
 from consensus_lab.site.workbench.own_solutions import (
     checksum_of_solution,
     lessons_to_publish,
