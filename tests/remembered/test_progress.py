@@ -34,7 +34,7 @@ def test_the_second_start_knows_what_has_passed_and_which_hints_were_shown(book:
     first, second = (invoke("learn", "hint", "mine").output for _ in range(2))
     assert book.in_order[1].name in first
     assert len(second) > len(first)
-    assert [file.name for file in book.private.iterdir()] == ["state.json"]
+    assert {file.name for file in book.private.iterdir()} == {"given.json", "state.json"}
 
 
 @pytest.mark.parametrize("kind", DAMAGE)
@@ -133,7 +133,7 @@ def test_another_lesson_leaves_the_progress_alone(command: str, book: Workbook, 
     shutil.copyfile(find_lesson("3").template, "paxos.py")
     assert invoke(*command.split()).exit_code in (0, 1)
     assert Path(".consensus-lab/state.json").read_bytes() == before
-    assert [file.name for file in Path(".consensus-lab").iterdir() if file.is_file()] == ["state.json"]
+    assert {file.name for file in Path(".consensus-lab").iterdir() if file.is_file()} == {"given.json", "state.json"}
 
 
 def test_two_lessons_that_are_not_started_each_count_their_hints(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
