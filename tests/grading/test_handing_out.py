@@ -77,7 +77,9 @@ def test_a_kit_is_refused_until_the_teacher_names_the_files_that_her_tests_need(
     assert invoke(*COMMANDS["github"]).exit_code == 0
     assert names_handed_out() & {"helper.py", "sizes.json", "only_mine.py"} == {"helper.py", "sizes.json"}
     (lesson.folder / "sizes.json").unlink()
-    assert "names sizes.*, but the lesson's folder has no such file" in invoke(*COMMANDS["package"]).stderr
+    assert (
+        "names sizes.*, but the lesson's folder has no such file" in invoke("kit", "package", "week1", "01_mine").stderr
+    )
 
 
 HIDDEN = """

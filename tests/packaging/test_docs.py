@@ -20,7 +20,7 @@ DOCUMENTS = [*OUTSIDE_THE_SITE, *sorted(PAGES.glob("*.md")), *sorted((REPO / "si
 PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
 PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
 """A folder or a file with at least one slash. A story's name, such as zab/normal, is neither."""
-OF_THE_READER = ("class/", "feedback/", "raft/", "my_raft/", "primary_backup/")
+OF_THE_READER = ("class/", "feedback/", "handout/", "raft/", "my_raft/", "primary_backup/")
 """Folders that the reader makes."""
 NUMBERED_LESSON = re.compile(r"\b(?:[Ll]esson|[Pp]roject)s?\s+\d+\b|第 ?\d[\d、和到至 ]*课|项目 ?\d+")
 """A lesson that is called by its number alone. A folder's name, such as 03_paxos, doesn't match."""
