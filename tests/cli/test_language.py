@@ -82,11 +82,12 @@ def test_who_reads_english_does_not_wait_for_the_translations():
     subprocess.run([sys.executable, "-c", program], check=True, stdout=subprocess.DEVNULL)
 
 
-def test_the_name_of_a_teachers_test_is_not_half_translated(chinese, request):
+def test_the_name_of_a_teachers_test_is_not_half_translated(chinese, request, monkeypatch):
     def test_four_nodes(): ...
 
     chinese({"{count} nodes": "{count} 个节点"})
     item = pytest.Function.from_parent(request.node.parent, name="test_four_nodes", callobj=test_four_nodes)
+    monkeypatch.setattr(item, "get_closest_marker", lambda name: pytest.mark.long.mark)  # in place of its points
     assert translated("Four nodes") != "Four nodes"
     assert describe_test(item)["name"] == "Four nodes"
 
