@@ -54,7 +54,7 @@ def test_private_files_stay_behind_and_are_named(lesson: Lesson, command: str):
 @pytest.mark.long
 @pytest.mark.parametrize("command", ["package", "start"])
 def test_a_template_with_the_teachers_answers_is_refused(lesson: Lesson, command: str):
-    shutil.copy(lesson.folder / "solution.py", lesson.folder / "exercise.py")
+    (lesson.folder / "exercise.py").write_text(lesson.read("solution.py"), "utf-8")
     refused = invoke(*COMMANDS[command])
     assert (refused.exit_code, "would get an answer with it: VotingServer" in refused.stderr) == (2, True)
     assert not names_handed_out()
@@ -102,7 +102,7 @@ def test_only_the_autograder_has_what_hidden_tests_use(lesson: Lesson):
     home = Path("autograder").absolute()
     shutil.unpack_archive("out.zip", home / "source")
     (home / "submission").mkdir()
-    shutil.copy(lesson.folder / "exercise.py", home / "submission")
+    shutil.copy(lesson.template, home / "submission")
     assert run_autograder(home)["score"] == 1
 
 
