@@ -57,6 +57,7 @@ ORIGINAL = "original_exercise.py"
 """The file in the private folder that has the blanks of a lesson which is not installed."""
 GIVEN = "given.json"
 """The file in the private folder that has a checksum of each file as the student has got it."""
+GIVEN_VERSION = 1
 ORIGIN = "origin"
 """The entry of state.json by which a folder is recognized after it has been moved or copied."""
 RUNNABLE = "runnable"
@@ -629,13 +630,15 @@ class Workbook:
         if names:
             checksums = {name: self._checksum_of_handout(name) for name in self.lesson.files}
             with suppress(OSError):  # The folder works without this record.
-                remembered.store(self.private / GIVEN, {"lesson": self.lesson.name, "files": checksums})
+                record = {"version": GIVEN_VERSION, "lesson": self.lesson.name, "files": checksums}
+                remembered.store(self.private / GIVEN, record)
 
     @property
     def _given(self) -> dict[str, str]:
         stored = remembered.recall(self.private / GIVEN) or {}
         files = stored.get("files")
-        return files if stored.get("lesson") == self.lesson.name and isinstance(files, dict) else {}
+        is_usable = stored.get("lesson") == self.lesson.name and not remembered.is_newer(stored, GIVEN_VERSION)
+        return files if is_usable and isinstance(files, dict) else {}
 
     def _checksum_of_handout(self, name: str) -> str:
         return _checksum_of_lines(_for_students(self.lesson, name))
