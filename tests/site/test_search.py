@@ -96,7 +96,7 @@ RUNNING_AN_ENSEMBLE = {
     "zh": ("怎么启动 ZooKeeper 集群", "运行集群", "启动集群"),
 }
 RUNNING_THE_CHECKER = {"en": ("run the model checker",), "zh": ("运行模型检查器", "怎么使用模型检查器")}
-GRADING = {"en": ("how do I grade a class",), "zh": ("怎么打分", "批改作业")}
+GRADING = {"en": {"how do I grade a class": "teaching"}, "zh": {"怎么打分": "grading", "批改作业": "grading"}}
 MANUAL_BY_COMMAND = {
     "make serve": "install",
     "make lab": "install",
@@ -204,7 +204,7 @@ def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(bro
     wanted = dict.fromkeys(RUNNING_A_SERVER[language], "zookeeper")
     wanted |= dict.fromkeys(RUNNING_AN_ENSEMBLE[language], "ensemble")
     wanted |= dict.fromkeys(RUNNING_THE_CHECKER[language], "checking")
-    wanted |= dict.fromkeys(GRADING[language], "grading")
+    wanted |= GRADING[language]
     wanted |= MANUAL_BY_COMMAND | manual_of_each_command_in_the_readme()
     wanted |= {"check": "checking", "zk show": "ensemble"}  # without the name of the program
     open_search(browser, f"{address}{folder}reading.html")
