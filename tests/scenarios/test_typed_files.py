@@ -226,7 +226,8 @@ def test_a_fault_script_as_people_type_it_is_run(tmp_path: Path) -> None:
 @pytest.mark.long
 def test_a_failed_write_leaves_the_old_file_whole(tmp_path: Path) -> None:
     kept = tmp_path / "kept.trace"
-    kept.write_text("old\n", encoding="utf-8")
+    old = "consensus-lab trace 1\nprotocol: ping\n"
+    kept.write_text(old, encoding="utf-8")
     code = """
 import resource, sys
 from consensus_lab.cli import main
@@ -235,5 +236,5 @@ main(["run", "two-phase-commit/commits", "-q", "--trace", sys.argv[1]])
 """
     done = subprocess.run([sys.executable, "-c", code, kept], capture_output=True, text=True, check=False)
     assert (done.returncode, "cannot write" in done.stderr) == (2, True), done.stderr
-    assert kept.read_text("utf-8") == "old\n"
+    assert kept.read_text("utf-8") == old
     assert list(tmp_path.iterdir()) == [kept]
