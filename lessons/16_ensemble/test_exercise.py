@@ -104,8 +104,6 @@ def writes_at_a_follower(trial, crash):
     The client writes at n1, which follows n3. With `crash`, n3 crashes before it hears
     of the write. A second client then tries to create the same node at n2.
     """
-    talk = Talk(trial.kind)
-    talk.connect("n1")
     if crash:
         trial.given(
             "when a client writes at a follower, and the leader "
@@ -113,6 +111,8 @@ def writes_at_a_follower(trial, crash):
         )
     else:
         trial.given("when a client writes at a follower")
+    talk = Talk(trial.kind)
+    talk.connect("n1")
     crashed_server = "n3" if crash else ""
     answered = talk.create("n1", "/node", crashed_server) == Code.OK
     talk.connect("n2")
@@ -131,10 +131,10 @@ def writes_at_a_follower(trial, crash):
 
 def moves_to_another_server(trial):
     """A client whose server n1 crashes keeps its session at n2, and can write there."""
+    trial.given("when a client's server crashes, and it connects to another follower")
     talk = Talk(trial.kind)
     first = talk.connect("n1")
     talk.crash("n1")
-    trial.given("when a client's server crashes, and it connects to another follower")
     second = talk.connect("n2", first.session_id, first.passwd)
     has_kept_session = second.session_id == first.session_id
     trial.require(
