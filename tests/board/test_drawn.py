@@ -1,0 +1,25 @@
+"""Which messages in flight the class has seen."""
+
+import pytest
+
+from consensus_lab.board.deck import deck_of
+from consensus_lab.board.drawn import was_drawn
+from consensus_lab.scenarios.scenario import load_scenario
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "expected"),
+    [
+        ("three-phase-commit/commits", 3, set()),  # PreCommit has left, but no picture has shown it.
+        ("three-phase-commit/commits", 4, {"coordinator p2 PreCommit"}),
+        ("two-phase-commit/commits", 4, {"coordinator p1 Commit", "coordinator p2 Commit"}),
+        # The board has drawn this Prepare two rounds ago, and now draws the Accept to the other two acceptors.
+        ("paxos/one-proposer", 4, {"p1 a3 Prepare", "p1 a3 Accept"}),
+    ],
+)
+def test_a_message_is_drawn_once_a_picture_has_shown_it_or_another_copy_of_it(story, at, expected):
+    deck = deck_of(load_scenario(story).perform())
+    flight = deck.world(at).network.flight
+    assert flight
+    drawn = [envelope for envelope in flight if was_drawn(deck, at, envelope)]
+    assert {f"{each.sender} {each.to} {type(each.message).__name__}" for each in drawn} == expected
