@@ -86,6 +86,8 @@ def event(choice: Choice, write: Write = written, beside: Sequence[Choice] = ())
             return _partition_fact(choice.sides)
         case faults.CrashWhileSending():
             return fact("{who} crashes while sending: {reach}.", RESULT, who=choice.node, reach=reach(choice))
+        case faults.CrashLosing() if any(to != choice.node for to, _ in choice.lost):
+            return fact("{who} {who:crashes|crash} while sending.", RESULT, who=choice.node)
         case faults.Crash(torn=True):  # the crash interrupts a write to disk
             return fact("{who} {who:crashes|crash} in the middle of a write.", who=choice.node)
     return _simple_fact(choice)

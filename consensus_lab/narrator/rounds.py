@@ -56,7 +56,7 @@ from consensus_lab.presentation.facts import (
     told,
 )
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
-from consensus_lab.sim.faults import Crash, CrashWhileSending, Cut, Drop, Heal, Recover, Resume, Wipe
+from consensus_lab.sim.faults import Crash, CrashLosing, Cut, Drop, Heal, InterruptedSending, Recover, Resume, Wipe, sent_by
 
 Opener = Literal["", "message", "timer", "request", "fault", "fold", "idle"]
 """The kind of event with which a round begins.
@@ -571,7 +571,7 @@ def _fault_facts(
     for fault in faults:
         if isinstance(fault, Recover):
             facts.append(_restart_fact(fault.node, world_before[fault], on_branch=earlier_steps is not None))
-        elif isinstance(fault, CrashWhileSending):
+        elif isinstance(fault, InterruptedSending):
             facts += _interrupted_sending_facts(fault, world_before[fault])
         elif isinstance(fault, Wipe) and Crash(fault.node) not in faults:
             wiped = "{who} {who:has|have} crashed, and {who:loses its disk|lose their disks}."
@@ -584,17 +584,20 @@ def _fault_facts(
     return facts
 
 
-def _interrupted_sending_facts(crash: CrashWhileSending, before: World) -> Iterator[Fact]:
+def _interrupted_sending_facts(crash: InterruptedSending, before: World) -> Iterator[Fact]:
     """Say which messages a crash interrupts, and which have left in time. Those that have arrived are not affected."""
+    unsent = crash.unsent(before.network)
+    outgoing = [envelope for envelope in sent_by(crash.node, before.network) if envelope.to != crash.node]
+    if isinstance(crash, CrashLosing) and not any(envelope in unsent for envelope in outgoing):
+        yield event(Crash(crash.node, crash.kept, crash.torn))  # It loses only messages to itself.
+        return
     yield fact("{who} {who:crashes|crash} while sending.", RESULT, who=crash.node)
-    for envelope in before.network.flight:
-        if envelope.sender != crash.node or envelope.to == crash.node or isinstance(envelope.message, Disconnected):
-            continue
+    for envelope in outgoing:
         values = {"what": type(envelope.message).__name__, "who": envelope.to}
-        if envelope.to in crash.reached:
-            yield fact("The {what} to {who} {what:is|are} still in flight.", **values)
-        else:
+        if envelope in unsent:
             yield fact("The {what} to {who} {what:is|are} lost.", RESULT, **values)
+        else:
+            yield fact("The {what} to {who} {what:is|are} still in flight.", **values)
 
 
 def _same_link_faults_before(fault: Choice, earlier_steps: Sequence[WorldStep]) -> list[Choice]:
@@ -637,7 +640,7 @@ def _side_effect_facts(before: World, step: WorldStep) -> Iterator[Fact]:
         return
     node = choice.node
     lost = lost_in(before, step)
-    if isinstance(choice, CrashWhileSending):  # its own facts say what becomes of the node's messages
+    if isinstance(choice, InterruptedSending):  # its own facts say what becomes of the node's messages
         lost = [drop for drop in lost if drop.sender != node]
     if any(drop.sender == node for drop in lost):
         yield fact("Messages in flight from {senders} are lost with the connection.", DETAIL, senders=node)

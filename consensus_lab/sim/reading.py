@@ -33,7 +33,7 @@ USAGE = {
     "heal": "heal FROM -> TO, or heal all",
     "fire": "fire NODE TIMER",
     "submit": "submit NODE REQUEST",
-    "crash": "crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody]",
+    "crash": "crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody, or losing NODE:PLACE ...]",
     "sync": "sync NODE [only COUNT]",
     "partition": "partition NODE ... | NODE ... [| ...]",
     "start": "start heartbeats",
@@ -44,7 +44,8 @@ ENDPOINTS = re.compile(r"(?P<sender>\S+)\s*->\s*(?P<to>\S+)\s*(?P<message>.*)")
 BY_AGE = re.compile(r"(?P<age>oldest|newest)\s+(?P<message>.+)")
 SYNC = re.compile(r"(?P<node>\S+)(?:\s+only\s+(?P<only>[1-9][0-9]{0,8}))?")
 CRASH = re.compile(
-    r"(?P<node>\S+)(?:\s+keeping\s+(?P<kept>[0-9]{1,9}))?(?P<torn>\s+torn)?(?:\s+reaching\s+(?P<reached>.+))?"
+    r"(?P<node>\S+)(?:\s+keeping\s+(?P<kept>[0-9]{1,9}))?(?P<torn>\s+torn)?"
+    r"(?:\s+reaching\s+(?P<reached>.+)|\s+losing(?P<lost>(?:\s+\S+:[0-9]{1,9})+))?"
 )
 RECORDED = re.compile(
     r"(?:deliver (?P<sender>\S+) ->|fire) (?P<to>\S+) recorded (?P<message>.+)"
@@ -252,6 +253,9 @@ def _read_crash(rest: str) -> Choice | None:
     node = match["node"]
     kept = int(match["kept"] or 0)  # this many unwritten records survive
     torn = bool(match["torn"])  # half of the next record reaches the disk, too
+    if match["lost"]:
+        places = [word.rpartition(":") for word in match["lost"].split()]
+        return faults.CrashLosing(node, kept, torn, tuple((to, int(place)) for to, _, place in places))
     if match["reached"] is None:  # else it crashes while sending, and its messages reach only the named nodes
         return faults.Crash(node, kept, torn)
     if match["reached"] == "nobody":

@@ -16,7 +16,7 @@ from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Choice, Deliver, Fire, Pick, RuleFailed, World, WorldStep
-from consensus_lab.sim.faults import Crash, CrashWhileSending, Drop, receivers_of
+from consensus_lab.sim.faults import Crash, CrashLosing, CrashWhileSending, Drop, receivers_of
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.moves import OfEnvelope, Sync
 from consensus_lab.steps import pacing
@@ -172,6 +172,10 @@ def _similar_crash(crash: Crash, world: World) -> Crash:
     if isinstance(similar, CrashWhileSending):
         receivers = receivers_of(world, crash.node)
         return replace(similar, reached=tuple(node for node in similar.reached if node in receivers))
+    if isinstance(similar, CrashLosing):
+        unsent = similar.unsent(world.network)
+        plain = Crash(similar.node, similar.kept, similar.torn)
+        return CrashLosing.of(plain, unsent, world.network) if unsent else plain
     return similar
 
 

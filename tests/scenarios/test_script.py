@@ -72,7 +72,8 @@ WRONG = {
     "a verb alone": (
         START + "crash\n",
         6,
-        "cannot read 'crash': it is written 'crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody]'",
+        "cannot read 'crash': it is written 'crash NODE [keeping COUNT] [torn] "
+        "[reaching NODE ..., or nobody, or losing NODE:PLACE ...]'",
     ),
     "a bad claim": (START + "expect wonders\n", 6, CLAIMS),
     "a bad claim to run to": (START + "run until wonders\n", 6, CLAIMS),

@@ -20,7 +20,7 @@ from consensus_lab.presentation.picture import QUIET, Board, Standing
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
-from consensus_lab.sim.faults import CrashWhileSending, Delay, Drop, Duplicate, Reset
+from consensus_lab.sim.faults import Delay, Drop, Duplicate, InterruptedSending, Reset, sent_by
 from consensus_lab.sim.network import Link
 
 MOST_EARLIER = 5
@@ -300,14 +300,14 @@ def lost_with_connection(before: World, step: WorldStep) -> Iterator[Arrow]:
     If a connection breaks, the first message that was in flight in each direction is drawn.
     """
     fault = step.choice
-    if isinstance(fault, CrashWhileSending):
-        last_message_to = {}
-        for envelope in before.network.flight:
-            is_outgoing = envelope.sender == fault.node and envelope.to != fault.node
-            if is_outgoing and not isinstance(envelope.message, Disconnected):
-                last_message_to[envelope.to] = envelope.message
-        for to, message in last_message_to.items():
-            yield _arrow(fault.node, to, message, "flying" if to in fault.reached else "lost")
+    if isinstance(fault, InterruptedSending):
+        unsent = fault.unsent(before.network)
+        # On a link with both fates, the lost message is the news.
+        last_to = {envelope.to: envelope for envelope in (*sent_by(fault.node, before.network), *unsent)}
+        for to, envelope in last_to.items():
+            if to != fault.node:
+                fate_of_survivor: Fate = "held" if before.network.is_cut(envelope.link) else "flying"
+                yield _arrow(fault.node, to, envelope.message, "lost" if envelope in unsent else fate_of_survivor)
     if isinstance(fault, Reset):
         for sender, to in ((fault.sender, fault.to), (fault.to, fault.sender)):
             first = next(before.network.on((sender, to)), None)
