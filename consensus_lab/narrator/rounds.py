@@ -56,7 +56,18 @@ from consensus_lab.presentation.facts import (
     told,
 )
 from consensus_lab.sim import Choice, Deliver, Fire, Submit, Sync, World, WorldStep
-from consensus_lab.sim.faults import Crash, CrashLosing, Cut, Drop, Heal, InterruptedSending, Recover, Resume, Wipe, sent_by
+from consensus_lab.sim.faults import (
+    Crash,
+    CrashLosing,
+    Cut,
+    Drop,
+    Heal,
+    InterruptedSending,
+    Recover,
+    Resume,
+    Wipe,
+    sent_by,
+)
 
 Opener = Literal["", "message", "timer", "request", "fault", "fold", "idle"]
 """The kind of event with which a round begins.

@@ -47,7 +47,7 @@ def outcomes(model: BoardModel) -> dict[str, str]:
 @pytest.mark.parametrize(
     ("keys", "board", "crashes", "decided"),
     [
-        ("→ → → c 5 1 → c 1 end", ("two-phase-commit", 3), ["coordinator reaching p1", "p1"], ["p1"]),
+        ("→ → → c 5 1 → c 1 end", ("two-phase-commit", 3), ["coordinator reaching p1", "p1 reaching nobody"], ["p1"]),
         (
             "→ → → c 4 3 c 3 c 4 1 end",
             ("two-phase-commit", 2),

@@ -29,7 +29,7 @@ from consensus_lab.sim import (
     Wipe,
     World,
 )
-from consensus_lab.sim.faults import CrashWhileSending
+from consensus_lab.sim.faults import CrashLosing, CrashWhileSending
 
 COUNTED = {
     "crash": "crashes",
@@ -127,6 +127,9 @@ def _crashes(node: Address, world: World) -> Iterator[Choice]:
         yield Crash(node, kept, torn=True)
         for reached in _subsets(others):
             yield CrashWhileSending(node, kept, reached=reached)
+        for envelope in world.network.flight:
+            if envelope.sender == node:  # The loss of several messages is that of one, followed by ordinary drops.
+                yield CrashLosing.of(Crash(node, kept), [envelope], world.network)
 
 
 def _steps_on_links(nodes: Sequence[Address]) -> Iterator[Choice]:

@@ -15,7 +15,7 @@ from consensus_lab.check.engine.state_space import Space
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.kernel import Cast, Links
 from consensus_lab.sim import Partition
-from consensus_lab.sim.faults import CrashWhileSending
+from consensus_lab.sim.faults import InterruptedSending
 from tests.check.equivalence import searches
 from tests.check.equivalence.generated import (
     OF_THE_RUN,
@@ -139,7 +139,7 @@ def without_disclosed_counts(verdict: Verdict, examples: list[Visit], case: Case
     """Two steps are one fault in a story but several in a search. A verdict that says so may miss their runs."""
     if "each lost message and each cut link counts as a fault of its own" not in str(verdict):
         return examples
-    covered = set(reachable(case.visits[0], lambda choice, _: not isinstance(choice, CrashWhileSending | Partition)))
+    covered = set(reachable(case.visits[0], lambda choice, _: not isinstance(choice, InterruptedSending | Partition)))
     return [example for example in examples if example in covered]
 
 

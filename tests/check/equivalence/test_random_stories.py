@@ -34,7 +34,7 @@ def test_no_verb_has_a_form_that_the_walk_does_not_know():
     """A new option of a verb is a new step, too."""
     forms = {verb: usage for verb, usage in USAGE.items() if "[" in usage or ", or " in usage}
     assert forms == {
-        "crash": "crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody]",
+        "crash": "crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody, or losing NODE:PLACE ...]",
         "heal": "heal FROM -> TO, or heal all",
         "partition": "partition NODE ... | NODE ... [| ...]",
         "sync": "sync NODE [only COUNT]",
