@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     "play",
     "play two-phase-commit/coordinator-crashes-undecided",
     "play lecture/paxos-1",
+    "play lecture/zab --slide 9",
     "play zab --nodes 5",
     "play zookeeper:lock",
     "play .consensus-lab/vote.trace --step 7",
@@ -50,6 +51,7 @@ if TYPE_CHECKING:
     help="Follow a running `zk ensemble`: the one whose --data folder is FOLDER, or else the newest one.",
 )
 @click.option("--step", type=COUNT, help="Open at this step.")
+@click.option("--slide", type=int, metavar="N", help="Open a lecture at this slide. Its title is slide 1.")
 @click.option(
     "--view",
     type=click.Choice(["board", "steps"]),
@@ -64,6 +66,7 @@ def command(
     scenario: str | None,
     attach: str | None,
     step: int | None,
+    slide: int | None,
     view: str,
     web: bool,
     port: int,
@@ -84,7 +87,7 @@ def command(
     # until this command ends.
     click.get_current_context().with_resource(breakpoints())
     has_board_options = step is not None or nodes is not None or parameters != "" or view != "board"
-    lecture = chosen_lecture(scenario, notes, has_board_options)
+    lecture = chosen_lecture(scenario, notes, slide, step, has_board_options)
     # Another package may offer a protocol of the same name, which keeps its free board.
     is_tour = scenario == TOUR and tour_file() is not None and TOUR not in free_boards()
     if is_tour and has_board_options:
@@ -94,7 +97,7 @@ def command(
         raise BadInput("--attach shows a running ensemble live: leave out SCENARIO and --step")
     if web:
         options = {"--step": step, "--attach": attach, "--view": view, "--nodes": nodes, "--cast": parameters or None}
-        serve(play_arguments(scenario, options), port)
+        serve(play_arguments(scenario, {**options, "--slide": slide}), port)
         return
 
     require_screen()
@@ -125,18 +128,28 @@ def attach_to_servers(data_folder: str, view: str) -> None:
     follow_servers(Path(data_folder) if data_folder else None, view)
 
 
-def chosen_lecture(target: str | None, prints_notes: bool, has_options: bool) -> Talk | None:
+def chosen_lecture(
+    target: str | None, prints_notes: bool, slide: int | None, step: int | None, has_options: bool
+) -> Talk | None:
     """Load the lecture that the target names, or return None if it names none. Printing its notes ends the command."""
     if target is None or not is_lecture(target):
         if prints_notes:
             raise BadInput(tr("--notes is for a lecture: lecture/NAME or FILE.lecture"))
+        if slide is not None:
+            raise BadInput(tr("--slide is for a lecture: lecture/NAME or FILE.lecture"))
         return None
+    if step is not None:
+        raise BadInput(tr("a lecture has slides instead of steps: use --slide {number}", number=step))
+    if prints_notes and slide is not None:
+        raise BadInput(tr("--notes prints the notes of all slides: leave out --slide"))
     if has_options:
-        raise BadInput(tr("--step, --view, --nodes and --cast cannot be used with a lecture"))
+        raise BadInput(tr("--view, --nodes and --cast cannot be used with a lecture"))
     from consensus_lab.board.lectures.runs import notes, warnings_of
     from consensus_lab.tui.board.lecture import Talk
 
     talk = Talk(target)
+    if slide is not None:
+        talk.begin_at(slide)
     for warning in warnings_of(talk.lecture, talk.runs):
         click.echo(warning, err=True)
     if prints_notes:

@@ -11,6 +11,7 @@ from consensus_lab.scenarios.catalogue import scenario_files
 
 HEAD = "consensus-lab lecture 1\ntitle: Monday\n"
 NEW = HEAD.replace("1", "2")
+STORY = "consensus-lab lecture 5\nrelease: 0.12.0\ntitle: Monday\nstory ping/answered\n"
 
 
 @pytest.fixture(autouse=True)
@@ -28,12 +29,12 @@ def notes_of(text, encoding="utf-8", file="a.lecture"):
 
 
 MISTAKES = {
-    "line 1: this line must read 'consensus-lab lecture 4'": "",
-    "line 1: this lecture has a newer format": "consensus-lab lecture 5\nvideo x",
+    "line 1: this line must read 'consensus-lab lecture 5'": "",
+    "line 1: this lecture has a newer format": "consensus-lab lecture 6\nvideo x",
     "line 2: a lecture must say whose stories it plays": "consensus-lab lecture 3\ntitle: A",
     "line 2: a release is written like": "consensus-lab lecture 3\nrelease: newest",
     "line 2: this needs release 99.0.0": "consensus-lab lecture 3\nrelease: 99.0.0",
-    "line 3: 'release:' needs the first line 'consensus-lab lecture 4'": NEW + "release: 0.5.0",
+    "line 3: 'release:' needs the first line 'consensus-lab lecture 5'": NEW + "release: 0.5.0",
     "line 2: this line must read 'title: TEXT'": "consensus-lab lecture 1\ncard A",
     "line 5: a line cannot begin with 'crad'": HEAD + "\n# a comment\ncrad A",
     "line 3: the text is missing": HEAD + "card",
@@ -45,13 +46,19 @@ MISTAKES = {
     "line 3: the cast of ping takes": HEAD + "free ping servers=3",
     "line 3: a cast's parameter is written": HEAD + "free paxos 5",
     "line 3: minutes must be a whole number": HEAD + "minutes: 1.5",
-    "line 3: a 'what if:' names round 1, but this slide shows the rounds 2-": HEAD
-    + "story ping/answered 2\nwhat if: A | 1 | c | B",
+    "line 4: the actions of a what-if need the first line": HEAD + "story ping/answered\nwhat if: A | 1 | B",
+    "line 5: the actions of a what-if need the first line": HEAD + "free ping\nwhat if: A | 0 | c | B\n1 round",
+    "line 5: this line must read 'what if: QUESTION | ROUND | OUTCOME'": STORY + "what if: A | 1",
+    "line 6: a what-if with actions has no keys": STORY + "what if: A | 1 | c | B\ncrash server",
+    "line 7: an action belongs directly below its 'what if:'": STORY + "what if: A | 1 | B\nnote: C\ncrash server",
+    "line 6: a line cannot begin with 'notes:'": STORY + "  what if: A | 1 | B\n  notes: C",
+    "line 26: too many actions": STORY + "what if: A | 1 | B\n" + "1 round\n" * 21,
+    "line 14: too many what-ifs": STORY + "what if: A | 1 | B\n" * 10,
     "line 4: 'title:' belongs before": HEAD + "card A\ntitle: B",
     "line 8: too many lines": HEAD + "- a\n" * 6,
     "line 3: too many columns": HEAD + "card " + "字" * 66,
     "line 102: too many slides": HEAD + "card A\n" * 100,
-    "line 3: this kind of slide needs the first line 'consensus-lab lecture 4'": HEAD + "rules paxos",
+    "line 3: this kind of slide needs the first line 'consensus-lab lecture 5'": HEAD + "rules paxos",
     "line 3: ping has no rules card": NEW + "rules ping",
     "line 3: the card of paxos has the parts 1-5": NEW + "rules paxos 6",
     "line 3: this line must read 'flow HEADING | STORY'": NEW + "flow ping/answered",
@@ -105,6 +112,24 @@ def test_a_new_lecture_has_notes_and_is_never_overwritten():
 def test_a_command_that_does_not_fit_is_refused(words):
     result = command("play", *words.split())
     assert (result.exit_code, "lecture" in result.output) == (2, True)
+
+
+@pytest.mark.parametrize(
+    ("words", "message"),
+    [
+        ("lecture/two-phase-commit --slide 0", "there is no slide 0; lecture/two-phase-commit has the slides 1-19"),
+        ("lecture/two-phase-commit --slide 20", "there is no slide 20"),
+        ("lecture/zab --slide two", "'two' is not a valid integer"),
+        ("lecture/zab --slide 2 --notes", "leave out --slide"),
+        ("lecture/zab --step 9", "use --slide 9"),
+        ("paxos/duel --slide 2", "--slide is for a lecture"),
+        ("--slide 2", "--slide is for a lecture"),
+    ],
+)
+def test_a_slide_that_cannot_be_opened_is_refused_with_the_reason(words, message):
+    result = command("play", *words.split())
+    assert result.exit_code == 2
+    assert message in " ".join(result.output.split())
 
 
 def test_the_lecture_to_copy_needs_no_prefix():

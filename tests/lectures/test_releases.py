@@ -34,7 +34,7 @@ def in_own_folder(tmp_path, monkeypatch):
 
 
 def of_release(release):
-    return f"consensus-lab lecture 4\nrelease: {release}\n"
+    return f"consensus-lab lecture 5\nrelease: {release}\n"
 
 
 def written(head, *slides):

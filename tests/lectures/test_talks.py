@@ -1,6 +1,5 @@
 """The lectures of the course, given on a screen of 80x24."""
 
-import re
 import tomllib
 
 import pytest
@@ -8,13 +7,16 @@ from textual import events
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import load_lecture
-from consensus_lab.board.lectures.runs import questions
+from consensus_lab.board.lectures.runs import notes, questions, runs_of, warnings_of
+from consensus_lab.board.prepared_what_ifs import play_what_if
+from consensus_lab.board.terminal import draw
 from consensus_lab.cli.new import filled
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.descriptor import PACKAGE
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.tui.board.lecture_pages import pages_of
 from consensus_lab.tui.opening import open_session
+from consensus_lab.turns.slides import turns_in
 from tests.tui.screens import nothing_is_ready, on_screen, running, screen_text
 from tests.tui.test_board_screen import SMALL, burst
 
@@ -23,14 +25,14 @@ OUTCOMES = {
     for file in PACKAGE.glob("**/teaching/lectures/what_ifs.toml")
     for question, words in tomllib.loads(file.read_text("utf-8")).items()
 }
-KEYS = {"→": "right", "⏎": "enter", ":": "colon"}
 each_lecture = pytest.mark.parametrize("name", lecture_files())
 
 
 def shape(part):
-    poll, keys = part.poll and (len(part.poll.answers), part.poll.right), [each[1:3] for each in part.what_ifs]
+    poll = part.poll and (len(part.poll.answers), part.poll.right)
+    acts = [(what_if.at, what_if.actions) for what_if in part.what_ifs]
     rows = [len(table.rows) for table in part.tables]
-    return part.kind, part.subject, rows, part.stretches, part.minutes, len(part.lines), len(part.notes), poll, keys
+    return part.kind, part.subject, rows, part.stretches, part.minutes, len(part.lines), len(part.notes), poll, acts
 
 
 @each_lecture
@@ -81,26 +83,61 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
             assert await press(app, *["pageup"] * len(seen)) == seen[0]
 
 
-@pytest.mark.soak(in_ci=["lecture/paxos-2"], covering="a consensus protocol")
+def assert_outcome(what_if, told):
+    assert what_if.question in OUTCOMES, "write what the board must say into lectures/what_ifs.toml"
+    for words in OUTCOMES[what_if.question]:
+        assert (words.removeprefix("!") in told) != words.startswith("!"), (what_if, words, told)
+
+
+@pytest.mark.soak(
+    in_ci=["lecture/two-phase-commit", "lecture/paxos-2"], covering="free boards, and two what-ifs in one story"
+)
 @each_lecture
 @on_screen
-async def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
+async def test_the_notes_keys_start_each_what_if_and_the_clicker_shows_each_of_its_rounds(name):
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(name)
-        talk, parts = app.talk, app.talk.lecture.parts
-        assert sum(map(len, map(questions, parts, talk.runs))) + len(talk.votes) >= 3, "a lecture asks three questions"
-        for place, what_if in [(place, each) for place, part in enumerate(parts) for each in part.what_ifs]:
-            await nothing_is_ready()
-            talk.turn(place - talk.place)
-            app.rounds.show(what_if.at)
-            for typed, key in re.findall(r'"(.*?)"|(\S+)', what_if.keys):
-                shown = await press(app, *(typed or [KEYS.get(key, key)]))
-            told = " ".join([*map(app.rounds.deck.sentence, range(what_if.at + 1, app.rounds.at + 1)), shown])
-            assert what_if.question in OUTCOMES, "write what the board must say into lectures/what_ifs.toml"
-            for words in OUTCOMES[what_if.question]:
-                assert (words.removeprefix("!") in told) != words.startswith("!"), (what_if, words, told)
-            await press(app, "escape")
-            assert (talk.place, app.rounds.at, talk.on_detour) == (place, what_if.at, False)
+        talk = app.talk
+        for place, slide in enumerate(talk.lecture.parts):
+            for what_if in slide.what_ifs:
+                await nothing_is_ready()
+                talk.turn(place - talk.place)
+                app.rounds.show(what_if.at)
+                assert "w: what if" in await press(app)
+                note = next(note for note in notes(talk.lecture, talk.runs) if what_if.question in note)
+                keys = note.partition("press **")[2].partition("**")[0].split()
+                screens = [await press(app, *keys)]
+                while "→ goes on" in screens[-1]:
+                    screens.append(await press(app, "pagedown"))
+                assert "the end · esc" in screens[-1]
+
+                expected = play_what_if(talk.runs[place][0].deck, what_if.at, what_if.actions).deck
+                assert len(screens) == expected.last - what_if.at
+                assert captions_of(app.rounds.deck) == captions_of(expected)
+                await press(app, "escape")
+                assert (talk.place, app.rounds.at, talk.on_detour) == (place, what_if.at, False)
+
+
+def captions_of(deck, first=0):
+    return [deck.sentence(at) for at in range(first, deck.last + 1)]
+
+
+@pytest.mark.long
+@each_lecture
+def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
+    lecture = load_lecture(name)
+    runs = runs_of(lecture)
+    assert warnings_of(lecture, runs) == []
+    turns_in(lecture)  # this gives each turn's slide its question
+    polls = [slide for slide in lecture.parts if slide.poll]
+    asked = sum(map(len, map(questions, lecture.parts, runs))) + len(polls)
+    assert asked >= 3, "a lecture asks three questions"
+    for slide, runs_of_slide in zip(lecture.parts, runs, strict=True):
+        assert slide.playable_what_ifs == slide.what_ifs
+        for what_if in slide.what_ifs:
+            deck = play_what_if(runs_of_slide[0].deck, what_if.at, what_if.actions).deck
+            last_picture = draw(deck.slide(deck.last), *SMALL).plain()
+            assert_outcome(what_if, " ".join([*captions_of(deck, first=what_if.at + 1), last_picture]))
 
 
 @on_screen

@@ -19,7 +19,7 @@ from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running
 from tests.tui.test_board_screen import SMALL
 
-HEAD = f"consensus-lab lecture 4\nrelease: {current_release()}\ntitle: Mine\n"
+HEAD = f"consensus-lab lecture 5\nrelease: {current_release()}\ntitle: Mine\n"
 IN_DOUBT = "turn two-phase-commit/in-doubt\n"
 WITH_TURNS = [name for name in lecture_files() if any(part.kind == "turn" for part in load_lecture(name).parts)]
 
@@ -106,7 +106,7 @@ def test_the_notes_have_every_verdict_of_a_turn_in_a_file_beside_the_lecture(tmp
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        (HEAD.replace("lecture 4", "lecture 3") + IN_DOUBT, "needs the first line 'consensus-lab lecture 4'"),
+        (HEAD.replace("lecture 5", "lecture 3") + IN_DOUBT, "needs the first line 'consensus-lab lecture 5'"),
         (HEAD + "turn", "line 4: this line must read 'turn PROTOCOL/NAME'"),
         (HEAD + "turn two-phase-commit/doubt", "line 4: there is no turn 'two-phase-commit/doubt'"),
         (HEAD + "turn absent.toml", "absent.toml"),
@@ -121,7 +121,7 @@ def test_a_mistake_is_reported_before_the_lecture_begins(text, message):
 def test_a_copy_of_a_lecture_in_format_3_keeps_its_one_release(tmp_path):
     file = tmp_path / "old.lecture"
     file.write_text("consensus-lab lecture 3\nrelease: 0.6.0\ntitle: Old\n", "utf-8")
-    assert in_present_format(load_lecture(str(file))) == "consensus-lab lecture 4\nrelease: 0.6.0\ntitle: Old\n"
+    assert in_present_format(load_lecture(str(file))) == "consensus-lab lecture 5\nrelease: 0.6.0\ntitle: Old\n"
 
 
 def test_every_released_turn_still_has_its_name_and_its_numbered_moves():

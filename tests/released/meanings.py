@@ -12,7 +12,7 @@ from typing import Any
 
 from click.testing import CliRunner
 
-from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.board.lectures.reading import WhatIf, load_lecture
 from consensus_lab.board.lectures.runs import SlideRun, runs_of
 from consensus_lab.cli import main
 from consensus_lab.scenarios.replay import load_trace, replay
@@ -117,11 +117,18 @@ def _of_lecture(file: Path) -> Json:
     lecture = load_lecture(str(file))
     slides = []
     for part, runs in zip(lecture.parts, runs_of(lecture), strict=True):
-        what_ifs = [{"after": _steps_up_to(runs[0], each.at), "keys": each.keys} for each in part.what_ifs]
+        what_ifs = [_of_what_if(what_if, runs[0]) for what_if in part.what_ifs]
         right_answer = part.poll.right if part.poll else None
         stretches = [_of_stretch(run) for run in runs]
         slides.append({"kind": part.kind, "right answer": right_answer, "stretches": stretches, "what ifs": what_ifs})
     return {"slides": slides}
+
+
+def _of_what_if(what_if: WhatIf, run: SlideRun) -> Json:
+    meaning: Json = {"after": _steps_up_to(run, what_if.at), "keys": what_if.keys}
+    if not what_if.keys:
+        meaning |= {"actions": what_if.actions, "is possible": not what_if.warning}
+    return meaning
 
 
 def _of_stretch(run: SlideRun) -> Json:

@@ -1,10 +1,11 @@
 """Reads the text of a lecture. It plays no story, so it is quick enough for a list of all lectures.
 
-After the first line, each line is one of three things:
+After the first line, each line is one of four things:
 
     story paxos/duel 2-5        a word of `KINDS` begins a new slide
     - A line of text            a dash adds a line of text, or a row of a table, to the current slide
     minutes: 3                  a `KEY` sets a property of the current slide, or of the whole lecture
+    crash p1                    an action belongs to the 'what if:' above it
 """
 
 from __future__ import annotations
@@ -17,6 +18,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.board.lectures import SUFFIXES, lecture_files
+from consensus_lab.board.prepared_what_ifs import is_action
 from consensus_lab.board.rules_card import Table, rules_card
 from consensus_lab.board.stills import Still
 from consensus_lab.board.text import printable, width_of
@@ -28,20 +30,25 @@ from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.user_files import nearest, read_text, suggest, whole_number
 from consensus_lab.scenarios.usual_names import spelled_out
 
-FORMAT = 4
+FORMAT = 5
 FIRST_LINE = f"consensus-lab lecture {FORMAT}"
 RELEASES_OF_OLD_FORMATS = {1: ("0.4.0", "0.5.0"), 2: ("0.5.0",)}
 """For each old file format, the releases that read it. From format 3 on, a lecture names its release itself."""
 FIRST_FORMAT_OF_KIND = {"rules": 2, "flow": 2, "costs": 2, "table": 2, "turn": 4}
 """The kinds of slides that format 1 lacks, each with the format that has added it."""
+FIRST_FORMAT_WITH_ACTIONS = 5
 KINDS = ("card", "story", "beside", "ask", "free", "request", *FIRST_FORMAT_OF_KIND)
 KEY = re.compile(r"(title|release|point|chapters|minutes|note|what if) ?[:：] ?(.*)", re.IGNORECASE)
+WHAT_IF = "what if: QUESTION | ROUND | OUTCOME"
+WHAT_IF_WITH_KEYS = "what if: QUESTION | ROUND | KEYS | OUTCOME"
 STRETCH = re.compile(r"(?P<name>.+?)(?: (?P<first>[0-9]{1,6})(?: ?[-–] ?(?P<last>[0-9]{1,6}))?)?")
 """``STORY``, ``STORY ROUND`` or ``STORY FIRST-LAST``."""
 MOST_CHARACTERS = 100_000  # in a lecture
 MOST_SLIDES = 100
 MOST_LINES = 5  # on a slide
 WIDEST = 130  # columns in a line of a slide
+MOST_WHAT_IFS = 9  # on a slide; a digit starts each
+MOST_ACTIONS = 20  # in a what-if
 MOST_ROWS = 8  # in a table
 MOST_CELLS = 5  # in a row
 
@@ -58,13 +65,18 @@ class Stretch(NamedTuple):
     parameters: tuple[tuple[str, str], ...] = ()
 
 
-class WhatIf(NamedTuple):
-    """A question that the audience may ask, the round and the keys with which to try it out, and what happens then."""
+@dataclass
+class WhatIf:
+    """A question that the audience may ask, the round and the actions with which to try it out, and what happens."""
 
+    line: int  # the number of the line in which it begins
     question: str
     at: int  # the number of the round
-    keys: str
     outcome: str
+    keys: str = ""  # Up to format 4, it had the keys to press instead of actions. They are only a note.
+    actions: list[str] = field(default_factory=list)
+    lines_of_actions: list[int] = field(default_factory=list)
+    warning: str = ""  # why it cannot be played; `runs_of` finds that out
 
 
 @dataclass
@@ -85,6 +97,10 @@ class Segment:
     # For "flow": the story. For "costs": the protocol, and then the rows to show. For "turn": the name of the turn,
     # which only the higher layer `turns` can play.
     subject: tuple[str, ...] = ()
+
+    @property
+    def playable_what_ifs(self) -> list[WhatIf]:
+        return [what_if for what_if in self.what_ifs if what_if.actions and not what_if.warning]
 
 
 @dataclass
@@ -136,16 +152,21 @@ def read_lecture(text: str, path: Path) -> Lecture:
     """Read the text of a lecture's file. Raises BadInput with the number of the wrong line."""
     _require_at_most(MOST_CHARACTERS, len(text), tr("characters in a lecture"))
     lines = _meaningful_lines(text)
-    first_number, first_line = lines[0] if lines else (1, "")
+    first_number, first_line, _ = lines[0] if lines else _Line(1, "", 0)
     with at_line(path, first_number):
         title_card = Segment("card", first_number)
         lecture = Lecture(path, [title_card], format=_format_in(first_line))
     if lecture.format == 2:  # such a file names no release, but only one release has written this format
         (lecture.release,) = RELEASES_OF_OLD_FORMATS[2]
 
-    for number, line in lines[1:]:
-        with at_line(path, number):
-            _add_line(lecture, number, line)
+    what_if_line: _Line | None = None  # the 'what if:' whose actions may follow
+    for line in lines[1:]:
+        with at_line(path, line.number):
+            if what_if_line and _belongs_to_what_if(line, what_if_line):
+                _add_action(lecture, line)
+                continue
+            _add_line(lecture, line.number, line.text)
+            what_if_line = line if line.text.lower().startswith("what if") else None
             # If a file had a kind of slide that its format lacks, an old release would accept the file's first line,
             # and then fail on that slide without saying why.
             if lecture.format < FIRST_FORMAT_OF_KIND.get(lecture.parts[-1].kind, 1):
@@ -160,17 +181,44 @@ def read_lecture(text: str, path: Path) -> Lecture:
     return lecture
 
 
-def _meaningful_lines(text: str) -> list[tuple[int, str]]:
-    """The lines that are neither empty nor comments, with their numbers.
+class _Line(NamedTuple):
+    number: int
+    text: str
+    indentation: int
 
-    Indentation and repeated spaces are dropped, because editors and mail programs change them.
+
+def _meaningful_lines(text: str) -> list[_Line]:
+    """The lines that are neither empty nor comments.
+
+    Repeated spaces are dropped, and no correct line depends on its indentation, because editors and mail programs
+    change both.
     """
     lines = []
     for number, raw_line in enumerate(text.split("\n"), 1):
         line = printable(" ".join(raw_line.split())).replace("｜", "|")  # Chinese keyboards type a wide bar
         if line and not line.startswith("#"):
-            lines.append((number, line))
+            indentation = len(raw_line) - len(raw_line.lstrip())
+            lines.append(_Line(number, line, indentation))
     return lines
+
+
+def _belongs_to_what_if(line: _Line, what_if_line: _Line) -> bool:
+    """Whether a line is an action. A misspelled one is known by its indentation, and spoils only its what-if."""
+    first_word = line.text.partition(" ")[0].lower()
+    if KEY.fullmatch(line.text) or first_word in (*KINDS, "-"):
+        return False
+    return is_action(line.text) or line.indentation > what_if_line.indentation
+
+
+def _add_action(lecture: Lecture, line: _Line) -> None:
+    what_if = lecture.parts[-1].what_ifs[-1]
+    if lecture.format < FIRST_FORMAT_WITH_ACTIONS:
+        raise BadInput(tr("the actions of a what-if need the first line '{line}'", line=FIRST_LINE))
+    if what_if.keys:
+        raise BadInput(tr("a what-if with actions has no keys, and begins with '{form}'", form=WHAT_IF))
+    what_if.actions.append(line.text)
+    what_if.lines_of_actions.append(line.number)
+    _require_at_most(MOST_ACTIONS, len(what_if.actions), tr("actions in a what-if"))
 
 
 def _require_title_and_release(lecture: Lecture) -> None:
@@ -216,7 +264,7 @@ def _add_line(lecture: Lecture, number: int, line: str) -> None:
     slide = lecture.parts[-1]
     key_match = KEY.fullmatch(line)
     if key_match:
-        _set_key(lecture, key=key_match[1].lower(), text=key_match[2])
+        _set_key(lecture, number, key=key_match[1].lower(), text=key_match[2])
     elif first_word == "-" and slide.kind == "table":
         _add_row(slide, rest)
     elif first_word == "-":
@@ -227,6 +275,8 @@ def _add_line(lecture: Lecture, number: int, line: str) -> None:
     elif first_word.lower() in KINDS:
         lecture.parts.append(_new_slide(first_word.lower(), number, rest))
         _require_at_most(MOST_SLIDES, len(lecture.parts), tr("slides in a lecture"))
+    elif is_action(line):
+        raise BadInput(tr("an action belongs directly below its 'what if:'"))
     else:
         keys = ("minutes:", "note:", "what if:", "title:", "release:", "point:", "chapters:")
         word = first_word[:40]
@@ -249,7 +299,7 @@ def _add_row(slide: Segment, text: str) -> None:
     _require_at_most(MOST_ROWS, len(table.rows), tr("rows in a table"))
 
 
-def _set_key(lecture: Lecture, key: str, text: str) -> None:
+def _set_key(lecture: Lecture, number: int, key: str, text: str) -> None:
     """Apply a line ``KEY: TEXT``. Three keys belong to the current slide, and the others to the whole lecture."""
     slide = lecture.parts[-1]
     if key == "minutes":
@@ -259,10 +309,24 @@ def _set_key(lecture: Lecture, key: str, text: str) -> None:
     elif key == "what if":
         if len(slide.stretches) != 1:
             raise BadInput(tr("'what if:' belongs to a story or a free board"))
-        question, round_text, keys, outcome = _split_fields(text, "what if: QUESTION | ROUND | KEYS | OUTCOME")
-        slide.what_ifs.append(WhatIf(question, whole_number("ROUND", round_text), keys, outcome))
+        slide.what_ifs.append(_new_what_if(lecture, number, text))
+        with_actions = [what_if for what_if in slide.what_ifs if not what_if.keys]
+        _require_at_most(MOST_WHAT_IFS, len(with_actions), tr("what-ifs on a slide"))
     else:
         _set_key_of_head(lecture, key, text)
+
+
+def _new_what_if(lecture: Lecture, line: int, text: str) -> WhatIf:
+    """Today's format also reads the form with keys, so that a teacher can convert one what-if at a time."""
+    has_keys = lecture.format < FIRST_FORMAT_WITH_ACTIONS or text.count("|") == WHAT_IF_WITH_KEYS.count("|")
+    if has_keys:
+        if text.count("|") == WHAT_IF.count("|"):
+            raise BadInput(tr("the actions of a what-if need the first line '{line}'", line=FIRST_LINE))
+        question, round_text, keys, outcome = _split_fields(text, WHAT_IF_WITH_KEYS)
+    else:
+        question, round_text, outcome = _split_fields(text, WHAT_IF)
+        keys = ""
+    return WhatIf(line, question, whole_number("ROUND", round_text), outcome, keys)
 
 
 def _set_key_of_head(lecture: Lecture, key: str, text: str) -> None:
