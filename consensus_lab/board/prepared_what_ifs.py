@@ -54,6 +54,7 @@ class PlayedWhatIf:
 
     deck: Deck
     left_at: int  # the round of the story at which it leaves
+    shared: int  # the number of steps at its beginning that are the story's, in their recorded order
     # Its steps. The first part leads to the round `left_at`, and each later part is one action or one round.
     parts: list[list[WorldStep]]
     parameters: dict[str, str] = field(default_factory=dict)  # those of the cast that its requests have changed
@@ -124,7 +125,7 @@ class _Player:
             world = steps[-1].world if steps else self.story.start
             steps.append(world.step(*pick))
         telling = self.story.telling.up_to(shared, len(steps))
-        return PlayedWhatIf(Deck(self.story.start, steps, telling), at, parts=[steps])
+        return PlayedWhatIf(Deck(self.story.start, steps, telling), at, shared, parts=[steps])
 
     def _add(self, steps: list[WorldStep]) -> bool:
         """Append these steps as a part. Returns whether there are any."""

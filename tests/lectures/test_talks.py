@@ -136,7 +136,7 @@ def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
         assert slide.playable_what_ifs == slide.what_ifs
         for what_if in slide.what_ifs:
             deck = play_what_if(runs_of_slide[0].deck, what_if.at, what_if.actions).deck
-            last_picture = draw(deck.slide(deck.last), *SMALL).plain()
+            last_picture = draw(deck.slide(deck.last)._replace(title=what_if.question), *SMALL).plain()
             assert_outcome(what_if, " ".join([*captions_of(deck, first=what_if.at + 1), last_picture]))
 
 

@@ -15,7 +15,6 @@ from consensus_lab.cli.play import chosen_lecture
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.sim.reading import USAGE
-from consensus_lab.site.browser.live_story import LiveStory
 from consensus_lab.site.lectures import lecture_page
 from consensus_lab.tui.board.menus import Menu
 from consensus_lab.tui.board.model import BoardModel
@@ -183,20 +182,17 @@ def slides_and_notes(file):
 def test_the_slides_have_each_possible_what_if_without_its_answer(tmp_path, capsys):
     slides, text = slides_and_notes(saved(TWO_WHAT_IFS + "  what if: Who? | 2 | Nobody.\n    crash p9", tmp_path))
     assert "line 12: this what-if is left out" in capsys.readouterr().err
-    lost_vote, crash = slides[1]["whatIfs"]
-    assert (crash["question"], crash["round"], len(crash["rounds"])) == ("Does p1 crash?", 4, 4)
+    lost_vote, crash = slides[1]["what_ifs"]
+    assert (crash["question"], crash["at"], len(crash["rounds"])) == ("Does p1 crash?", 4, 4)
+    assert lost_vote["actions"] == ["drop p1 -> coordinator Yes", "to the end"]
     assert "All abort" not in json.dumps(slides)
     assert "In round 4, press **2**." in text
-
-    again = LiveStory(COMMITS).follow({"taken": lost_vote["taken"], "left": lost_vote["left"]}, lambda progress: None)
-    assert again["stopped"] is None
-    assert again["deck"]["last"] == lost_vote["round"] + len(lost_vote["rounds"]) - 1
 
 
 def test_a_what_if_in_a_teachers_own_story_is_on_the_slides_too(tmp_path):
     (tmp_path / "own.txt").write_bytes(scenario_files()[COMMITS].read_bytes())
     slides, _ = slides_and_notes(saved(TWO_WHAT_IFS.replace(COMMITS, "own.txt"), tmp_path))
-    assert "times out waiting for a vote" in json.dumps(slides[1]["whatIfs"][0]["rounds"])
+    assert "times out waiting for a vote" in json.dumps(slides[1]["what_ifs"][0]["rounds"])
 
 
 # -- the terminal ------------------------------------------------------------------------------------------------------
@@ -215,6 +211,7 @@ async def test_a_what_if_of_another_round_begins_with_that_round_and_escape_retu
 
         beginning = await press(app, "2")
         assert app.rounds.at == 2
+        assert beginning.strip().startswith("Is a vote lost?")
         assert "timeout" not in beginning, "the row of rounds must not give the outcome away"
         assert "never reaches" in await press(app, "right")
         assert "the end · esc" in await press(app, "end")
@@ -225,15 +222,27 @@ async def test_a_what_if_of_another_round_begins_with_that_round_and_escape_retu
 
 
 @on_screen
-async def test_a_typed_request_may_change_the_cast_and_the_what_if_can_be_repeated(tmp_path):
+async def test_the_menu_gives_nothing_away_about_the_rounds_after_an_open_question(tmp_path):
+    slides = "story ping/request-lost\nwhat if: And after the timeout? | 3 | Nothing.\n  crash server"
+    async with running(open_session(), SMALL, view="board") as (app, _):
+        app.open(saved(slides, tmp_path))
+        menu = await press(app, "right", "w")
+        assert "1 What if …? (from round 3)" in menu
+        app.rounds.show(3)
+        assert "1 And after the timeout?" in await press(app, "w")
+
+
+@on_screen
+async def test_a_typed_request_changes_the_cast_only_for_its_own_what_if(tmp_path):
     slides = "free paxos\nwhat if: Pizza? | 0 | Yes.\n  crash a1\n  submit p1 pizza\n  to the end"
+    slides += "\nwhat if: As prepared? | 0 | Blue.\n  to the end"
     async with running(open_session(), SMALL, view="board") as (app, _):
         app.open(saved(slides, tmp_path))
         await press(app, "right")
-        for _ in range(2):
-            await press(app, "w", "1", "end")
+        for digit, chosen, absent in [("1", "pizza", "blue"), ("2", "blue", "pizza"), ("1", "pizza", "blue")]:
+            await press(app, "w", digit, "end")
             told = " ".join(captions_of(app.rounds.deck))
-            assert ("pizza is chosen" in told, "blue" in told) == (True, False)
+            assert (f"{chosen} is chosen" in told, absent in told) == (True, False)
             await press(app, "escape")
             assert (app.rounds.at, app.talk.on_detour) == (0, False)
 

@@ -30,14 +30,16 @@ def page(
     status: str = "",
     below: Callable[[int], Sheet] | None = None,
     progress: float = 1,
+    title: str = "",
 ) -> Sheet:
     """The slide. A question or a menu takes the place of its words, and in a story a notice takes that of its keys.
 
     `speed` is in rounds per second, if the board runs by itself. `below` makes, for a width, what stands in the place
-    of the notices and the keys. `progress` says how far the motion of the picture has come.
+    of the notices and the keys. `progress` says how far the motion of the picture has come. `title` replaces the
+    usual title.
     """
     slide = model.slide
-    slide = slide._replace(title=_title(model, slide.title))
+    slide = slide._replace(title=title or _title(model, slide.title))
     if speed:
         status = tr("▶ {seconds:g} s a round   + − speed   a stops", seconds=1 / speed)
     indent = margin_of(width) - MARGIN
