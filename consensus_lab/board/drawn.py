@@ -6,7 +6,9 @@ the round on in which one of these things happens:
 
 - The board draws it on its way.
 - The class sees the same message on its way to another node, or arriving there. A broadcast has all of its recipients.
-- The caption names its class and its sender, unless a question follows, which its content might answer.
+- The caption names it and its sender, unless a question follows, which its content might answer. A caption names a
+  message by its class, or in other words if that class says `is_announced`: "Now p1 proposes red."
+- The board shows its sender as blocked, which a node can only be after it has sent its vote.
 """
 
 from __future__ import annotations
@@ -15,16 +17,19 @@ import re
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.deck import Deck, shows_real_servers
-from consensus_lab.board.slide import Arrow
+from consensus_lab.board.slide import Arrow, is_at_stake
 from consensus_lab.kernel import Address, Cast, Disconnected
 from consensus_lab.kernel.notation import alike
 from consensus_lab.narrator.events import is_heartbeat
 from consensus_lab.narrator.stuck import named_in
+from consensus_lab.presentation.picture import Board, Chip, Grid
 from consensus_lab.sim import Deliver, Drop
 from consensus_lab.sim.network import Envelope
 
 REMEMBERED_ROUNDS = 30
 """A message that no picture has shown for so many rounds is forgotten. This keeps a long run as fast as a short one."""
+NOT_ABOUT_SENDING = re.compile(r"\b(writes|will send)\b.*?(\. |$)")
+"""The rest of a sentence about a record, which may have the name of a message, or about what is yet to come."""
 
 
 def was_drawn(deck: Deck, at: int, envelope: Envelope) -> bool:
@@ -77,7 +82,8 @@ def _ends(deck: Deck, at: int) -> list[Deliver | Drop]:
 def _shown_in(deck: Deck, at: int) -> list[Envelope]:
     """The messages in flight that this very round shows."""
     on_the_board = _on_the_board(deck, at)
-    return [*on_the_board, *_other_copies(deck, at, on_the_board), *_named_in_caption(deck, at)]
+    copies = _other_copies(deck, at, on_the_board)
+    return [*on_the_board, *copies, *_named_in_caption(deck, at), *_of_blocked_nodes(deck, at)]
 
 
 def _on_the_board(deck: Deck, at: int) -> list[Envelope]:
@@ -121,14 +127,36 @@ def _other_copies(deck: Deck, at: int, on_the_board: Sequence[Envelope]) -> Iter
 
 
 def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
-    """The messages that a round has sent, and that its caption calls by the name of their class."""
+    """The messages that a round has sent, and that its caption names.
+
+    We read an author's sentences in English, so that a crash has the same outcome in each language.
+    """
     if deck.cursor_of(at) in deck.telling.polls:
         return
-    caption = f"{deck.headline(at)} {deck.narration(at)}"
-    words = set(re.findall(r"\w+", caption, re.ASCII))
+    authors_sentence = deck.rounds[at].sentence
+    narration = deck.telling.captions.get(deck.cursor_of(at), []) if deck.narration(at) else []
+    caption = " ".join([authors_sentence or deck.headline(at), *narration])
+    words = set(re.findall(r"\w+", NOT_ABOUT_SENDING.sub("", caption), re.ASCII))
     # If a message of the same class has ended in this round, the caption speaks of that one.
     words -= {type(choice.message).__name__ for choice in _ends(deck, at)}
     for envelope in _in_flight(deck, at):
-        is_named = type(envelope.message).__name__ in words and named_in(caption, [envelope.sender])
+        kind = type(envelope.message)
+        is_announced = not authors_sentence and getattr(kind, "is_announced", False) is True
+        is_named = (is_announced or kind.__name__ in words) and named_in(caption, [envelope.sender])
         if is_named and not _was_sent_before(deck, at, envelope):
             yield envelope
+
+
+def _of_blocked_nodes(deck: Deck, at: int) -> list[Envelope]:
+    """The messages of the nodes that the board begins to show as blocked in this round."""
+    blocked = _blocked_on(deck.scene(at).board)
+    if blocked:
+        blocked -= _blocked_on(deck.scene(at - 1).board)
+    return [each for each in _in_flight(deck, at) if each.sender in blocked and not is_heartbeat(each.message)]
+
+
+def _blocked_on(board: Board) -> set[Address]:
+    grid = board.body
+    if not isinstance(grid, Grid):
+        return set()
+    return {row for row in grid.rows if is_at_stake(grid.cells.get((row, grid.blocked_in), Chip()))}

@@ -13,6 +13,9 @@ from consensus_lab.scenarios.scenario import load_scenario
         ("three-phase-commit/commits", 3, set()),  # PreCommit has left, but no picture has shown it.
         ("three-phase-commit/commits", 4, {"coordinator p2 PreCommit"}),
         ("two-phase-commit/commits", 4, {"coordinator p1 Commit", "coordinator p2 Commit"}),
+        ("paxos/one-proposer", 3, {"p1 a3 Prepare", "p1 a1 Accept", "p1 a2 Accept", "p1 a3 Accept"}),  # "p1 proposes"
+        ("zab/acknowledges-before-it-logs", 3, {"n3 n1 PROPOSAL", "n2 n3 ACK"}),  # "n2 has already sent its ACK"
+        ("three-phase-commit/quorum-partition", 1, set()),  # "the coordinator writes PreCommit"
         # The board has drawn this Prepare two rounds ago, and now draws the Accept to the other two acceptors.
         ("paxos/one-proposer", 4, {"p1 a3 Prepare", "p1 a3 Accept"}),
     ],
