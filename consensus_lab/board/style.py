@@ -17,7 +17,7 @@ import importlib
 import importlib.util
 import sys
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sized
+from collections.abc import Callable, Iterator, Mapping, Sequence, Sized
 from functools import partial
 from types import ModuleType
 from typing import Any, NamedTuple, get_args
@@ -75,6 +75,7 @@ class Style(NamedTuple):
     reason_for_decision: Callable[[Arrival], str | None] = lambda step: None  # likewise
     # Adapts a board to what one node knows when a message or timer reaches it; see `turns.viewpoint`.
     known_board: Callable[[Board, View, Address, Any], Board] | None = None
+    reason_of_sender: Callable[[Sequence[Arrival]], str | None] = lambda steps: None  # see `board.focus.reactions`
 
     def board(self, name: str, view: View) -> Board:
         """Draw the board of this name. If its function fails, draw the default board with a note that says why."""
@@ -97,11 +98,17 @@ def style_of(cast: Cast) -> Style:
     say = _first_function(modules, "say")
     if say == wording.say:  # the module has only written ``say = WORDING.say``, and we use the wording anyway
         say = None
-    plain_witness = partial(text_of, _first_function(modules, "plain_witness"))
-    reaction = partial(text_of, _first_function(modules, "reaction"))
-    reason_for_decision = partial(text_of, _first_function(modules, "reason_for_decision"))
-    known_board = _first_function(modules, "known_board")
-    return Style(_first_boards(modules), phase, say, wording, plain_witness, reaction, reason_for_decision, known_board)
+    return Style(
+        boards=_first_boards(modules),
+        phase=phase,
+        says=say,
+        wording=wording,
+        plain_witness=partial(text_of, _first_function(modules, "plain_witness")),
+        reaction=partial(text_of, _first_function(modules, "reaction")),
+        reason_for_decision=partial(text_of, _first_function(modules, "reason_for_decision")),
+        known_board=_first_function(modules, "known_board"),
+        reason_of_sender=partial(text_of, _first_function(modules, "reason_of_sender")),
+    )
 
 
 def _style_with_stand_ins(cast: Cast) -> Style:

@@ -4,6 +4,9 @@ A board shows only a state, which cannot tell a rejected message from a lost one
 a function ``reaction(step)``. It gets an `Arrival`, and returns the receiver's thought as a text, or else None.
 We ask it only about the main step of a round. A function ``reason_for_decision(step)`` has the same form, but is asked
 about every step that decides something, however many others share its round.
+
+If no receiver has a thought, ``reason_of_sender(steps)`` may say why a node has chosen to send these messages. It gets
+those of one sender that the round draws as arrived. Their `before` and `after` enclose only their own step.
 """
 
 from __future__ import annotations
@@ -42,7 +45,25 @@ def with_reaction(scene: Scene, steps: Sequence[tuple[World, WorldStep]], start:
         text = reaction(arrival) if is_main else None
         if text:
             return replace(scene, board=scene.board._replace(thought=Thought(arrival.to, text)))
-    return scene
+    thought = _thought_of_sender(steps, arrows, style_of(end.cast).reason_of_sender)
+    return replace(scene, board=scene.board._replace(thought=thought)) if thought else scene
+
+
+def _thought_of_sender(
+    steps: Sequence[tuple[World, WorldStep]], arrows: Sequence[Arrow], reason: Callable[[Sequence[Arrival]], str | None]
+) -> Thought | None:
+    """The first `reason` that the protocol gives for the messages of one sender."""
+    drawn = {(arrow.sender, arrow.to, arrow.kind) for arrow in arrows if arrow.fate in RECEIVED}
+    by_sender: dict[str, list[Arrival]] = {}
+    for before, step in steps:
+        choice = step.choice
+        if isinstance(choice, Deliver) and (choice.sender, choice.to, type(choice.message)) in drawn:
+            by_sender.setdefault(choice.sender, []).append(_arrival(before, step, before, step.world))
+    for sender, arrivals in by_sender.items():
+        text = reason(arrivals)
+        if text:
+            return Thought(sender, text)
+    return None
 
 
 def thought_of_decision(

@@ -64,7 +64,12 @@ from consensus_lab.protocols.zab.teaching.standings import (
     phases_of,
     standing_of,
 )
-from consensus_lab.protocols.zab.teaching.words import alarms, captions, thoughts
+from consensus_lab.protocols.zab.teaching.words import (
+    alarms,
+    captions,
+    synchronization,
+    thoughts,
+)
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
 from consensus_lab.protocols.zab.teaching.words.in_context import Words, words_of
 
@@ -75,6 +80,7 @@ if TYPE_CHECKING:
 phase = captions.phase
 say = captions.say
 reaction = thoughts.reaction
+reason_of_sender = synchronization.reason_of_sender
 plain_witness = alarms.plain_witness
 WORDING = Wording(of_results=captions.results, of_record=captions.record_name)
 

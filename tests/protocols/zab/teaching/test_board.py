@@ -270,7 +270,7 @@ def test_beside_two_leaders_the_board_says_who_follows_whom_and_who_does_not_ser
 def test_the_bubbles_stay_with_the_leader_that_truncates_a_committed_write():
     bubbles = [deck("trusts-the-election").scene(at).bubble for at in (5, 6)]
     assert bubbles[0][:2] == ("n1", "I promise to ignore older leaders. My last write is 2.1.")
-    assert bubbles[1].text == "Truncate your log: delete every write after 1.1."
+    assert bubbles[1][:2] == ("n4", "n1's last write, 2.1, is not in my log, so I send TRUNC.")
 
 
 @pytest.mark.parametrize(
@@ -308,9 +308,7 @@ def test_a_server_says_why_it_gives_up_or_waits(story, at, words):
     ("story", "at", "words"),
     [
         ("normal", 5, "Both our logs are empty"),
-        ("late-joiner", 6, "the writes 1.2 to 2.1"),
         ("leaves-out-a-proposal", 4, "every write that I have committed"),
-        ("acknowledged-anew", 7, "I will send it again"),
         ("accepted-is-not-entered", 3, "is 5, so I pick 6"),
         ("takes-a-used-epoch", 3, "already promised epoch 5"),
         ("stale-read", 2, "Your write is done"),

@@ -13,7 +13,6 @@ from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import Chip, tone_number
-from consensus_lab.protocols.election.teaching.words.thoughts import in_flight
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.application import Actions, Counter
@@ -21,7 +20,7 @@ from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import lacking_writes, last_received
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
-from consensus_lab.protocols.zab.teaching.words.messages import promise_token
+from consensus_lab.protocols.zab.teaching.words.messages import diff_speech, promise_token
 
 Words = tuple[Chip, str]
 
@@ -31,8 +30,7 @@ def words_of(view: View, me: Address, peer: Peer) -> dict[tuple[Address, str], W
     own: dict[type, Words | None] = {m.Response: _response(view, me, peer)}
     # A round of a recording may span a whole synchronization, so its end says little.
     if peer.leads and not isinstance(peer.history.application, Actions):
-        own[m.DIFF] = _agreed(view, me, peer, m.SyncMode.DIFF)
-        own[m.TRUNC] = _agreed(view, me, peer, m.SyncMode.TRUNC)
+        own[m.DIFF] = _agreed_diff(view, me, peer)
     if _has_lost_newer_server(view, peer):  # Then its Closed can only be a rejection.
         speech = tr("I am closing our connection.")
         own[m.Closed] = (Chip(tr("rejected"), "red"), speech)
@@ -93,8 +91,8 @@ def _repeated_promise(leader: Peer, promise: m.ACKEPOCH) -> Words:
     return Chip(tr("up to {zxid}", zxid=zxid), "green"), speech
 
 
-def _agreed(view: View, me: Address, leader: Peer, mode: m.SyncMode) -> Words | None:
-    """The words for a leader's DIFF or TRUNC, if they suit all who have just got it."""
+def _agreed_diff(view: View, me: Address, leader: Peer) -> Words | None:
+    """The words for a leader's DIFF, if they suit all who have just got it."""
     peers = running(view, Peer)
     wordings: set[Words | None] = set()
     for name, handler in leader.handlers.items():
@@ -102,11 +100,8 @@ def _agreed(view: View, me: Address, leader: Peer, mode: m.SyncMode) -> Words | 
         if not learner or learner.leader != me or learner.sync_mode is m.SyncMode.NONE:
             if handler.stage is Stage.SYNCING:
                 return None  # Its message is in flight or lost, and may differ.
-        elif learner.sync_mode is mode and handler.summary:
-            if mode is m.SyncMode.DIFF:
-                wordings.add(_diff(leader, learner, handler.summary.zxid))
-            else:
-                wordings.add(_trunc(view, name, leader, handler.summary.zxid))
+        elif learner.sync_mode is m.SyncMode.DIFF and handler.summary:
+            wordings.add(_diff(leader, learner, handler.summary.zxid))
     return wordings.pop() if len(wordings) == 1 else None
 
 
@@ -125,32 +120,8 @@ def _diff(leader: Peer, learner: Peer, reported: m.Zxid) -> Words | None:
     first, last = missing[0], missing[-1]
     if last_received(learner) < last:
         return None
-    tone = tone_number(last.epoch)
-    if first == last:
-        speech = tr("You lacked write {zxid}. Add it to your log.", zxid=str(last))
-        return Chip(str(last), tone, "hollow"), speech
-    speech = tr(
-        "You lacked the writes {first} to {last}. Add them to your log.",
-        first=str(first),
-        last=str(last),
-    )
-    return Chip(f"{first}…{last}", tone, "hollow"), speech
-
-
-def _trunc(
-    view: View, learner: Address, leader: Peer, reported: m.Zxid
-) -> Words | None:
-    proposals = [
-        sent.message for sent in in_flight(view, m.PROPOSAL) if sent.to == learner
-    ]
-    is_sent_again = any(proposal.txn.zxid == reported for proposal in proposals)
-    if not is_sent_again or list(leader.outstanding) != [reported]:
-        return None
-    speech = tr(
-        "Truncate your log: {zxid} is uncommitted. I will send it again.",
-        zxid=str(reported),
-    )
-    return Chip(tr("truncate"), "amber"), speech
+    writes = str(last) if first == last else f"{first}…{last}"
+    return Chip(writes, tone_number(last.epoch), "hollow"), diff_speech(m.DIFF(last))
 
 
 def _response(view: View, me: Address, peer: Peer) -> Words | None:

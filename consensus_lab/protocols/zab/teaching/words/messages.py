@@ -116,7 +116,7 @@ shown(m.ACKEPOCH, token=promise_token, speech=_ackepoch_speech)
 # -- phase 2, synchronization ----------------------------------------------------------
 
 
-def _diff_speech(diff: m.DIFF) -> str:
+def diff_speech(diff: m.DIFF) -> str:
     if diff.zxid.counter == 0:  # it is no write, but the start of an epoch
         return tr("Your log needs no change.")
     return tr(
@@ -124,7 +124,7 @@ def _diff_speech(diff: m.DIFF) -> str:
     )
 
 
-shown(m.DIFF, token=lambda _: Chip(tr("catch up")), speech=_diff_speech)
+shown(m.DIFF, token=lambda _: Chip(tr("catch up")), speech=diff_speech)
 shown(
     m.SNAP,
     token=lambda snap: Chip(tr("snapshot"), tone_number(snap.zxid.epoch)),
