@@ -5,16 +5,14 @@
 
 import argparse
 import re
-import shutil
-import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
-from consensus_lab.board.legend import COLOURS
 from consensus_lab.board.stills import StillPlan, candidates, read_plan, still_file, still_of
-from consensus_lab.board.svg.shapes import NARROW, SURFACES, WIDE, rules
-from consensus_lab.board.svg.still import laid_out, still_svg
+from consensus_lab.board.svg.portable import portable_svg
+from consensus_lab.board.svg.shapes import NARROW, WIDE
+from consensus_lab.board.svg.still import EVENTS_ON_A_PAGE, laid_out, still_svg
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.narrator.rounds import duration
@@ -24,7 +22,6 @@ from consensus_lab.scenarios.scenario import Performance, load_scenario
 PAGES = Path(__file__).parent.parent / "site" / "pages"
 HIGHEST = 820
 """Pixels of the wide picture. A higher one does not fit on a page of the book with its caption."""
-MOST_EVENTS = 70
 
 
 def without_still() -> dict[str, list[str]]:
@@ -51,28 +48,26 @@ def list_events(run: Performance) -> None:
     print("~ is shown only on request. Fields:", *sorted(fields))
 
 
+def png_by_resvg(svg: str) -> bytes:
+    import resvg_py  # Most tests that import this module draw nothing.
+
+    return bytes(resvg_py.svg_to_bytes(svg_string=svg, sans_serif_family="DejaVu Sans"))
+
+
 def draw(run: Performance, folder: Path, dark: bool) -> str:
     """One file with the wide and the narrow picture side by side. Returns a line about it."""
     still = still_of(run)
-    if len(still.events) > MOST_EVENTS:
+    if len(still.events) > EVENTS_ON_A_PAGE:
         raise BadInput(f"{run.scenario.name}: {len(still.events)} events fit no page; choose with 'show' and 'first'")
     high, narrow = (laid_out(still, size).height for size in (WIDE, NARROW))
-    # rsvg-convert knows neither variables, :is() nor textLength, so a wider font than Arial must be condensed.
-    colors = COLOURS | SURFACES
-    style = re.sub(r"var\(--board-(\w+)\)", lambda found: colors[found[1]][dark], rules())
-    style = re.sub(r"\.board :is\((.*?)\)", lambda found: ".board " + found[1].replace(",", ",.board "), style)
-    style += ".board{font-stretch:semi-condensed}.board .bold{letter-spacing:-.5px}"
-    file = folder / f"{run.scenario.name.replace('/', '.')}.svg"
+    file = folder / f"{run.scenario.name.replace('/', '.')}.png"
     narrow_left = WIDE.width + 10
-    file.write_text(
+    wide_picture, narrow_picture = (portable_svg(still_svg(still, size), dark=dark) for size in (WIDE, NARROW))
+    both = (
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{narrow_left + NARROW.width}" height="{max(high, narrow)}">'
-        f"<style>{style}</style>"
-        f'<rect width="100%" height="100%" fill="{COLOURS["ground"][dark]}"/>{still_svg(still, WIDE)}'
-        f'<g transform="translate({narrow_left})">{still_svg(still, NARROW)}</g></svg>',
-        encoding="utf-8",
+        f'{wide_picture}<g transform="translate({narrow_left})">{narrow_picture}</g></svg>'
     )
-    if shutil.which("rsvg-convert"):
-        subprocess.run(["rsvg-convert", file, "-o", file := file.with_suffix(".png")], check=True)
+    file.write_bytes(png_by_resvg(both))
     return f"{file}: {high} px high" + f"; more than {HIGHEST} do not fit on a page" * (high > HIGHEST)
 
 

@@ -10,7 +10,7 @@ import click
 
 from consensus_lab.cli import Command, examples_section, exit_on, fail, help_section
 from consensus_lab.cli.arguments import POSITIVE, SCENARIO, SEED, coverage_option
-from consensus_lab.cli.output_options import OutputFile, is_trace, json_in_format, write
+from consensus_lab.cli.output_options import OutputFile, is_trace, json_in_format, text_that_begins, write
 from consensus_lab.cli.report import print_coverage, print_result, print_steps, refuse_a_bool
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.notation import render
@@ -30,14 +30,17 @@ from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
 
 JSON_TRACE = json_in_format("consensus-lab-trace")
+DIAGRAM = text_that_begins(r'<svg xmlns="[^"]+" class="board still" ')
 ADVERSARY_STEPS = 200
 """The number of steps that the adversary of --picker takes by default."""
 ONLY_SIMULATED = (
-    "--seed, --trace, --json, --picker, --steps, --rounds and --coverage need a simulated run: leave out --on tcp"
+    "--seed, --trace, --json, --svg, --picker, --steps, --rounds and --coverage need a simulated run: "
+    "leave out --on tcp"
 )
 EXAMPLES = examples_section(
     "run two-phase-commit/commits",
     "run paxos/value-adopted --rounds",
+    "run three-phase-commit/two-backups --svg two-backups.svg --quiet",
     "run paxos/value-adopted@0.4.0 --rounds",
     "run my_story.txt --seed 7 --trace my_story.trace",
     "run two-phase-commit/commits --on tcp",
@@ -53,6 +56,7 @@ CLAIMS = help_section("Claims", *FORMS, f"expect only: {FORM}")
 @click.option("--seed", type=SEED, help="Random seed for latencies, timers and faults.")
 @click.option("--trace", "trace_file", type=OutputFile(is_trace), help="Write the trace to this file.")
 @click.option("--json", "json_file", type=OutputFile(JSON_TRACE), help="Write the trace as JSON to this file.")
+@click.option("--svg", "svg_file", type=OutputFile(DIAGRAM), help="Draw the run as a diagram for your slides.")
 @click.option(
     "--on",
     "bus",
@@ -86,6 +90,7 @@ def command(
     seed: int | None,
     trace_file: Path | None,
     json_file: Path | None,
+    svg_file: Path | None,
     bus: str,
     nodes: int | None,
     picker: str | None,
@@ -96,9 +101,8 @@ def command(
 ) -> None:
     """Run SCENARIO, which is a story's name or a .txt or .py file, and print every step and the result.
 
-    You can also run a ZooKeeper client recipe (FILE.py:RECIPE), or a story as it was in an earlier release
-    (STORY@RELEASE). A protocol without a script runs without faults until it has reached its goals, for at most 200
-    steps.
+    You can also run a ZooKeeper client recipe (FILE.py:RECIPE), or a story of an earlier release (STORY@RELEASE).
+    A protocol without a script runs without faults until it has reached its goals, for at most 200 steps.
 
     The exit code is 0 if the script runs to the end and every invariant that was checked holds, 1 if the run fails, and
     2 if the input is invalid.
@@ -109,8 +113,9 @@ def command(
     """
     original = named_scenario(scenario)
     resized = original if nodes is None else replace(original, cast=with_nodes(original.cast, nodes))
+    is_rescheduled = any(option is not None for option in (seed, picker, steps))
     if bus == "tcp":  # `bus` is the value of --on
-        if trace_file or json_file or picker or coverage or rounds or seed is not None or steps is not None:
+        if trace_file or json_file or svg_file or coverage or rounds or is_rescheduled:
             raise click.UsageError(ONLY_SIMULATED)
         run_on_tcp(original, resized)
         return
@@ -124,13 +129,20 @@ def command(
     if not quiet:
         print_run(performance, rounds)
     write_outputs(performance, trace_file, json_file)
+    print_ending(performance, interruption)
+    if svg_file:
+        write_diagram(performance, svg_file, is_as_told=nodes is None and not is_rescheduled)
+    if coverage:
+        print_coverage_of(performance)
+    fail_if_wrong(performance)
+
+
+def print_ending(performance: Performance, interruption: str | None) -> None:
+    """Print the result. Exit if the script has a mistake, or if the user has interrupted it."""
     refuse_bad_script(performance)
     print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))
     if interruption:
         fail(interruption, ExitCode.INTERRUPTED)
-    if coverage:
-        print_coverage_of(performance)
-    fail_if_wrong(performance)
 
 
 def fail_if_wrong(performance: Performance) -> None:
@@ -199,6 +211,12 @@ def write_outputs(performance: Performance, trace_file: Path | None, json_file: 
         header = portable(performance.header, json_file.parent)
         exported = export(replace(performance, header=header), render)
         write(json_file, json.dumps(exported, indent=1, ensure_ascii=False) + "\n")
+
+
+def write_diagram(performance: Performance, file: Path, *, is_as_told: bool) -> None:
+    from consensus_lab.board.svg.portable import diagram_file
+
+    write(file, diagram_file(performance, is_as_told=is_as_told and not performance.failure))
 
 
 def refuse_failure_from_resizing(scenario: Scenario, performance: Performance) -> None:

@@ -1,7 +1,8 @@
-"""What a teacher waits for when she hands out a lesson and returns the grades, in CPU time.
+"""What a teacher waits for when she draws a run, hands out a lesson and returns the grades, in CPU time.
 
-A package with her own lesson is compared with one of the course alone, once from a tidy folder and once from a folder
-full of other files. Writing the upload and the feedback is compared with grading the same class.
+A run with `--svg` is compared with the run alone. A package with her own lesson is compared with one of the course
+alone, once from a tidy folder and once from a folder full of other files. Writing the upload and the feedback is
+compared with grading the same class.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import find_lesson
 
+DRAWN_RUNS = ("three-phase-commit/one-votes-no", "zab/late-joiner", "zab/storm")
 STRAY_FILES = 2_000
 CLASS_SIZES = (3, 30)
 HEADINGS = "Identifier,Full name,Status,Grade,Maximum grade,Last modified (grade),Feedback comments"
@@ -22,10 +24,18 @@ HEADINGS = "Identifier,Full name,Status,Grade,Maximum grade,Last modified (grade
 
 def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
+        time_diagrams(Path(scratch))
         time_packages(Path(scratch))
     for size in CLASS_SIZES:
         with tempfile.TemporaryDirectory() as scratch:
             time_class(Path(scratch), size)
+
+
+def time_diagrams(folder: Path) -> None:
+    for run in DRAWN_RUNS:
+        alone = seconds(folder, f"run {run} --quiet")
+        drawn = seconds(folder, f"run {run} --quiet --svg run.svg")
+        print(f"{'--svg for ' + run:<48}{drawn:6.1f} s, {drawn / alone:.2f} times the run alone", flush=True)
 
 
 def time_packages(folder: Path) -> None:

@@ -26,6 +26,7 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english, language, tr, translated
 from consensus_lab.narrator.stuck import split_of
+from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import Chip, Look, Tone
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.scenario import Performance
@@ -61,6 +62,7 @@ class StillPlan(NamedTuple):
     notes: Mapping[str, str] = {}  # numbered remarks, by the patterns of their events
     legend: Mapping[Look, str] = {}  # what a solid or a hollow box of a value means
     tables: Mapping[str, TablePlan] = {}  # the board at the moment of a note, by the pattern of that note
+    undelivered: bool = False  # whether to add the messages that are still in flight at the end, or could not be sent
 
 
 class Still(NamedTuple):
@@ -374,6 +376,8 @@ def _chosen_events(
         else:
             # If the plan has no list `show`, we draw everything but routine events, such as heartbeats.
             is_shown_by_default = event.kind == "value" or (not plan.show and not event.routine)
+            if plan.undelivered and event.to and event.fate not in ARRIVES:
+                is_shown_by_default |= not is_heartbeat(event.value)
             is_wanted = (is_shown_by_default or index in indexes_to_show) and index not in indexes_to_hide
         if is_wanted or index in note_numbers:
             worded = _worded(event, authors_words.get(index), plan, lanes)

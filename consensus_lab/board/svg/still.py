@@ -15,7 +15,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from html import escape
-from itertools import groupby, pairwise, product
+from itertools import groupby, islice, pairwise, product
 from math import copysign, inf
 from typing import NamedTuple
 
@@ -62,6 +62,8 @@ STEEP = 0.3
 """The label of an arrow with a greater slope may also stand at its side."""
 MOST_BROKEN_LINKS = 3
 """If more links than this fail at once, they are only named."""
+EVENTS_ON_A_PAGE = 70
+"""A still with more events fits no page of the book."""
 LEAST_NOTE = 200
 """A note stands above its table, and not beside it, if it would be narrower than this."""
 ICONS = {
@@ -140,13 +142,16 @@ def svg_of(drawing: Drawing, *, round_of: Callable[[int], int] | None = None, st
 def laid_out(still: Still, size: Size) -> Drawing:
     """The first layout in which every label has room."""
     stretch: Counter[int] = Counter()
-    while crowded := (drawing := Drawing(still, size, stretch)).crowded:
-        stretch[crowded.ended if stretch[crowded.ended] <= stretch[crowded.step] else crowded.step] += 8
+    drawing = Drawing(still, size, stretch)
+    while drawing.crowded:
+        steps = {min(arrow.ended, arrow.step, key=lambda step: stretch[step]) for arrow in drawing.crowded}
+        stretch.update(dict.fromkeys(steps, 8))
+        drawing = Drawing(still, size, stretch)
     return drawing
 
 
 class Drawing:
-    """One attempt at a layout. `stretch` has extra room above some steps, and `crowded` an arrow that needs more."""
+    """One attempt at a layout. `stretch` has extra room above some steps, and `crowded` arrows that need more."""
 
     def __init__(self, still: Still, size: Size, stretch: Counter[int]) -> None:
         self.still, self.size, self.font = still, size, size.least
@@ -172,7 +177,8 @@ class Drawing:
         self.has_broken_links = False
         self.top = self._heads()
         self.bottom = self._steps() + 14
-        self.crowded = self._messages()
+        # Room for one arrow often helps the next, so a still grows for one at a time, unless it is too long for that.
+        self.crowded = list(islice(self._crowded_messages(), 1 if len(still.events) <= EVENTS_ON_A_PAGE else None))
         if self.crowded:  # nobody will see this attempt
             return
         self._draw_arrows()
@@ -462,17 +468,24 @@ class Drawing:
 
     # -- arrows --------------------------------------------------------------------------------------------------------
 
-    def _messages(self) -> StillEvent | None:
-        """Arrows with equal words that leave together, or that arrive together from one side, share a label."""
+    def _crowded_messages(self) -> Iterator[StillEvent]:
+        """Place the arrows and their labels, and yield each message that needs more room for that.
+
+        Arrows with equal words that leave together, or that arrive together from one side, share a label.
+        """
         messages = {place: event for place, event in enumerate(self.still.events) if event.to}
         ways = self.ways = {at: (self._start(at), (self._far(it), self.ends[at])) for at, it in messages.items()}
         self._slide_marks_off_arrows()
+        has_covered_arrow = False
         for place, way in ways.items():
             event = messages[place]
             may_stretch = self.stretch[event.step] + self.stretch[event.ended] < MOST_STRETCH_TO_UNCOVER
             # The cross of a lost message is narrower than any text, and belongs on its arrow.
             if may_stretch and any(_crosses(box, *way) for box in self.boxes if box.width > CROSS + 1):
-                return event
+                has_covered_arrow = True
+                yield event
+        if has_covered_arrow:
+            return
         said: list[tuple[StillEvent, bool]] = []
         for place in sorted(ways, key=lambda at: (not self.still.events[at].note, self.still.events[at].step)):
             event, (start, end) = messages[place], ways[place]
@@ -481,9 +494,8 @@ class Drawing:
             if not event.text or (not event.note and any(self._share(event, other) for other in alike)):
                 continue
             if not self._label(place):
-                return event
+                yield event
             said.append((event, end[0] > start[0]))
-        return None
 
     def _draw_arrows(self) -> None:
         for place, way in self.ways.items():

@@ -20,7 +20,10 @@ from consensus_lab.protocols.zab.learner_handler import Stage
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.protocols.zab.teaching.logs import lacking_writes, last_received
 from consensus_lab.protocols.zab.teaching.words.captions import RECENT
-from consensus_lab.protocols.zab.teaching.words.messages import diff_speech, promise_token
+from consensus_lab.protocols.zab.teaching.words.messages import (
+    diff_speech,
+    promise_token,
+)
 
 Words = tuple[Chip, str]
 
