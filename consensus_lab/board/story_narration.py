@@ -6,12 +6,14 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 
 from consensus_lab.board import scenes
-from consensus_lab.board.following import Following, Stretch
+from consensus_lab.board.branch_rounds import is_injected
+from consensus_lab.board.following import Following, LeftOut, Stretch, not_among
 from consensus_lab.kernel import Address, View
 from consensus_lab.presentation.facts import Event
 from consensus_lab.presentation.picture import Board, Thought
 from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold, Poll
-from consensus_lab.sim import World, WorldStep
+from consensus_lab.sim import Partition, Submit, World, WorldStep
+from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Picker
 
 
@@ -50,6 +52,7 @@ class StoryNarration(NamedTuple):
     is_replay: bool = False  # whether other rules have left the script, so that no viewer chooses the later steps
     # Computes the story's rounds in the form in which a branch repeats them. Without it, a branch follows no story.
     stretches: Callable[[], Sequence[Stretch]] | None = None
+    recast_at: int | None = None  # the number of steps before an experiment that has changed the cast, if one has
 
     def up_to(self, shared: int | None, left: int | None = None) -> StoryNarration:
         """The part of the narration that still applies if the viewer leaves the story after its first `shared` steps.
@@ -92,9 +95,25 @@ class StoryNarration(NamedTuple):
         """The same narration for a branch on which the picker chooses every step."""
         return self._replace(stretches=None)
 
+    def in_other_cast(self, recast_at: int) -> StoryNarration:
+        """The same narration for a branch whose cast has changed after so many steps, which ends the story."""
+        return self._replace(recast_at=recast_at)
+
+    def left_out_in_other_cast(self, steps: Sequence[WorldStep], world: World) -> LeftOut:
+        """The story's events that are not among these steps, which lead to `world`, and that its cast does not make."""
+        story_steps = [each for stretch in self.stretches() for each in stretch.steps] if self.stretches else []
+        events = [each for each in story_steps if is_injected(each.before, each.step.choice)]
+        events = [each for each in events if not isinstance(each.step.choice, StartHeartbeats)]
+        choices = [step.choice for step in steps] + [Submit(*request) for request in world.requests]
+        # The partitions so far have been extended to the new nodes, so only their number says which ones they are.
+        partitions = [each.step.choice for each in events if isinstance(each.step.choice, Partition)]
+        partition_count = sum(isinstance(choice, Partition) for choice in choices)
+        choices = [choice for choice in choices if not isinstance(choice, Partition)] + partitions[:partition_count]
+        return LeftOut(tuple(not_among(events, choices)), has_left=True)
+
     def following(self, start: World, steps: Sequence[WorldStep]) -> Following | None:
         """What a branch with these steps has left to repeat. None if it has no story to follow."""
-        if self.stretches is None:
+        if self.stretches is None or self.recast_at is not None:
             return None
         fork = len(steps) if self.own_steps_from is None else self.own_steps_from
         following = Following.at_fork(self.stretches(), start, steps[:fork])

@@ -16,7 +16,7 @@ from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Choice, Deliver, Fire, Pick, RuleFailed, World, WorldStep
-from consensus_lab.sim.faults import Crash, CrashLosing, CrashWhileSending, Drop, receivers_of
+from consensus_lab.sim.faults import Crash, Drop, similar_crash
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.moves import OfEnvelope, Sync
 from consensus_lab.steps import pacing
@@ -161,22 +161,8 @@ def _counterpart(original: Choice, story_world: World, world: World) -> Choice |
             if type(armed.timer) is type(original.timer):
                 candidates.append(replace(original, timer=armed.timer))
     elif isinstance(original, Crash):
-        candidates.append(_similar_crash(original, world))
+        candidates.append(similar_crash(original, world))
     return next((choice for choice in candidates if world.refusal(choice) is None), None)
-
-
-def _similar_crash(crash: Crash, world: World) -> Crash:
-    """The same crash, limited to the records and the messages that the node has in this world."""
-    unwritten_count = len(world.machines[crash.node].unwritten)
-    similar = replace(crash, kept=min(crash.kept, unwritten_count), torn=crash.torn and crash.kept < unwritten_count)
-    if isinstance(similar, CrashWhileSending):
-        receivers = receivers_of(world, crash.node)
-        return replace(similar, reached=tuple(node for node in similar.reached if node in receivers))
-    if isinstance(similar, CrashLosing):
-        unsent = similar.unsent(world.network)
-        plain = Crash(similar.node, similar.kept, similar.torn)
-        return CrashLosing.of(plain, unsent, world.network) if unsent else plain
-    return similar
 
 
 def _go_on(run: Rerun, story: Performance) -> None:
