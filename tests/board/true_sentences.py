@@ -46,6 +46,8 @@ EFFECTS = {
     r"ha(?:s|ve) already voted for": r"RequestVoteReply [0-9]+ no",
 }
 """Verbs for what the subject has sent or decided."""
+LEFT_OUT = re.compile(r"(?:The run has left|This part of|Without a repair, this part of) the story.* will not happen: ")
+"""The end of a caption may name events that don't happen, which `what_if.two_properties` judges."""
 
 
 def untruths(deck, at, sentence=None):
@@ -54,7 +56,8 @@ def untruths(deck, at, sentence=None):
     if sentence is None and (at == 0 or one.sentence or one.opener == "idle"):
         return []
     text = deck.sentence(at) if sentence is None else sentence
-    return [f"{fault}: {text}" for fault in Listener(deck, at).objections(text)]
+    about_this_round = LEFT_OUT.split(text)[0].strip()
+    return [f"{fault}: {text}" for fault in Listener(deck, at).objections(about_this_round)]
 
 
 class Listener:

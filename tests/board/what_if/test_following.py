@@ -218,7 +218,7 @@ def test_every_repeated_fault_loss_or_repair_says_so(name):
 def test_a_fault_that_lasts_takes_the_place_of_the_storys_and_says_so_once():
     model = branch("paxos/value-adopted", 4, "crash a3", rounds=10)
     assert model.world.machines["p1"].up
-    remark = "While your fault lasts, the story's next event is left out: p1 crashes."
+    remark = "The run has left the story, so this will not happen: p1 crashes (and 1 more)."
     assert [at for at in range(model.deck.last + 1) if remark in model.deck.headline(at)] == [6]
 
 
