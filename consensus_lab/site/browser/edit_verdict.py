@@ -39,6 +39,7 @@ from consensus_lab.check.trials import (
     judging,
 )
 from consensus_lab.check.trials.plans import trials_for
+from consensus_lab.check.verdict import STOPPED_BY_COPIES, TOO_MANY_COPIES
 from consensus_lab.kernel import CLIENT, Cast, Effect, Force, Node, Note, Process, Send, Start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
@@ -511,6 +512,15 @@ def _counted_role(count: int, role: str) -> str:
     return texts.get(role, counted(count, "node"))
 
 
+def without_options(reason: str) -> str:
+    """Translate one of the checker's reasons, without its advice on an option that only the command line has."""
+    if reason == TOO_MANY_COPIES:
+        return tr("any step that sends a message while too many equal ones are in flight")
+    if reason == STOPPED_BY_COPIES:
+        return tr("no step was taken, because each would put too many equal messages in flight")
+    return translated(reason)
+
+
 def search_in_words(cast: Cast, verdict: Verdict) -> str:
     """Describe one finished search: who took part, what could go wrong, and how many states it had."""
     # `bounded_by` is English text whose clauses are separated by semicolons. The first two clauses are lists of counts,
@@ -519,7 +529,7 @@ def search_in_words(cast: Cast, verdict: Verdict) -> str:
     counts = [translated(count) for count in f"{faults}, {timers}".split(", ")]
     clauses = [tr(", ").join(counts), *map(translated, other_clauses)]
     for omission in verdict.untried:
-        clauses.append(tr("not tried: {omission}", omission=translated(omission)))
+        clauses.append(tr("not tried: {omission}", omission=without_options(omission)))
     return tr(
         "Every schedule of {cast}: {count} states. Bound: {bound}.",
         cast=cast_in_words(cast),

@@ -31,6 +31,7 @@ from consensus_lab.site.browser.edit_verdict import (
     cast_in_words,
     not_to_blame,
     on_the_board,
+    without_options,
 )
 from consensus_lab.site.browser.edited_rules import Edits
 
@@ -207,7 +208,7 @@ def _finding_from_verdict(verdict: Verdict, performance: Performance, notes: lis
         advice = tr("Go back to an earlier moment, or allow a fault or a timeout.")
         return Finding(Ruling.NOT_JUDGED.value, headline, [advice], states=1)
     if verdict.unjudged and not states:  # the checker has declined to judge the invariants
-        reasons = [translated(unjudged.why) for unjudged in verdict.unjudged]
+        reasons = [without_options(unjudged.why) for unjudged in verdict.unjudged]
         return Finding(verdict.ruling.value, tr("not judged"), reasons)
 
     if from_start:
@@ -225,7 +226,7 @@ def _finding_from_verdict(verdict: Verdict, performance: Performance, notes: lis
         outcome = translated(verdict.walks)
         details.append(outcome[0].upper() + outcome[1:] + tr("."))
     details += [_bound_in_words(verdict, performance), tr("Any node may be paused for any length of time."), *notes]
-    details += [tr("Not tried: {omission}.", omission=translated(omission)) for omission in verdict.untried]
+    details += [tr("Not tried: {omission}.", omission=without_options(omission)) for omission in verdict.untried]
     if verdict.ruling is not Ruling.FALSIFIED:
         details = [*_warnings_about_story(performance), *details, *_what_was_judged(verdict)]
 
@@ -258,7 +259,7 @@ def _what_was_judged(verdict: Verdict) -> list[str]:
     if judged and EVERY_CLAIM not in left_out:
         sentences.append(tr("Judged: {claims}.", claims=tr(", ").join(judged)))
     reasons = [str(unjudged.why) for unjudged in verdict.unjudged] + [str(doubt) for doubt in verdict.doubts]
-    return sentences + [translated(reason) + tr(".") for reason in reasons]
+    return sentences + [without_options(reason) + tr(".") for reason in reasons]
 
 
 def _bound_in_words(verdict: Verdict, performance: Performance) -> str:
