@@ -28,6 +28,7 @@ from consensus_lab.sim.faults import (
     Partition,
     Reset,
     Wipe,
+    receivers_of,
     while_sending,
     why_never_fails,
 )
@@ -86,8 +87,9 @@ def _crashes_while_sending(world: World, in_flight: Sequence[Envelope]) -> Itera
             continue
         for crash in while_sending(world, node):
             words = tr("crash while sending: {reach}", reach=reach(crash))
-            # A crash after several messages have left is a "fine" detail, which a menu shows only on request.
-            yield _entry(crash, words) | {"node": crash.node, "fine": len(crash.reached) > 1}
+            # A crash after several but not all messages have left is a "fine" detail, which is shown only on request.
+            is_fine = 1 < len(crash.reached) < len(receivers_of(world, node))
+            yield _entry(crash, words) | {"node": crash.node, "fine": is_fine}
             for envelope in in_flight:
                 if envelope.sender == crash.node and crash.reached == (envelope.to,):
                     yield _entry(crash, happening(crash, message_text)) | {"message": envelope.serial}

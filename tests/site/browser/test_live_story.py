@@ -2,19 +2,23 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
 
-from consensus_lab.board.deck import deck_of
+from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.board.lectures import lecture_files
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import speak
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.build import SOURCES
 from consensus_lab.site.laboratory import sentences_in
-from tests.site.browser.asking import END, START, ask, choices, offered, opened, searched, source
+from consensus_lab.site.lectures import lecture_page, slides_file_of
+from tests.site.browser.asking import END, START, ask, choices, offered, opened, run_of, searched, source
 from tests.site.chosen_stories import FAMILIES, OF_EACH_FAMILY, OF_EACH_SUBJECT
 from tests.site.menu import stories_in
 
@@ -147,3 +151,100 @@ def test_the_sentences_of_an_answer_are_in_the_readers_language() -> None:
     assert frame["choice"] == "submit coordinator Begin(T1)"
     assert (found["ruling"], found["headline"]) == ("proved", "在这个范围内已证明")
     assert [each for each in (*words, *found["details"], *frame["captions"]) if each.isascii()] == []
+
+
+def at_the_votes_of_three_phase_commit() -> dict[str, int]:
+    """Take the story over, and return the round after which a PreCommit is in flight that no picture has shown."""
+    deck = run_of(opened("three-phase-commit/commits")).deck
+    in_flight = [str(deck.world(at).network.flight) for at in range(deck.last + 1)]
+    return {"round": next(at for at, messages in enumerate(in_flight) if "PreCommit" in messages)}
+
+
+def played_on(told: Any, rounds: int) -> Any:
+    for _ in range(rounds):
+        further = ask("take", run=told["run"], place=END, choice=None)
+        told = told if "nothing" in further else further
+    return told
+
+
+def outcomes(told: Any) -> set[str]:
+    return {type(value).__name__ for _, value in run_of(told).steps[-1].world.decisions}
+
+
+def test_a_crash_on_the_board_loses_what_was_never_drawn_and_its_link_opens_the_same_run() -> None:
+    crashed = ask("take", run=0, place=at_the_votes_of_three_phase_commit(), choice="crash coordinator")
+    new_round = crashed["deck"]["rounds"][crashed["place"]["round"] - crashed["deck"]["first"]]
+    assert "PreCommit" in lead_of(new_round)
+    told = played_on(crashed, rounds=12)
+    assert outcomes(told) == {"Abort"}
+
+    seen = run_of(told)
+    reopened = run_of(ask("open", story="three-phase-commit/commits", **ask("way", run=told["run"], place=END)))
+    assert [(step.choice, step.now) for step in reopened.steps] == [(step.choice, step.now) for step in seen.steps]
+    assert headlines_of(reopened.deck) == headlines_of(seen.deck)
+
+
+def lead_of(exported_round: Any) -> str:
+    """The bold part of a round's caption, which `captionOf` in board.js chooses in the same way."""
+    caption = exported_round.get("caption")
+    return caption["lead"] if caption else exported_round.get("headline", exported_round["sentence"])
+
+
+def headlines_of(deck: Deck) -> list[str]:
+    return [deck.headline(at) for at in range(deck.last + 1)]
+
+
+def test_a_crash_spares_the_messages_in_a_stored_link_in_the_diagram_and_under_crash_while_sending() -> None:
+    place = at_the_votes_of_three_phase_commit()
+    way = ask("way", run=0, place=place)
+    [old_crash] = [each for each in offered({"run": 0}, place) if each["choice"] == "crash coordinator reaching p1 p2"]
+    assert old_crash["words"].startswith("crash while sending")
+    assert not old_crash["fine"]
+    assert outcomes(played_on(ask("take", run=0, place=place, choice=old_crash["choice"]), rounds=12)) == {"Commit"}
+    in_diagram = ask("take", run=0, place={"step": len(way["taken"])}, choice="crash coordinator")
+    assert choices(in_diagram)[-1] == "crash coordinator"
+
+    way["taken"].append(("crash coordinator", None))
+    for version in (1, 2, 3, 4):
+        stored = ask("open", story="three-phase-commit/commits", version=version, **way)
+        assert choices(stored)[-1] == "crash coordinator"
+        assert outcomes(played_on(stored, rounds=12)) == {"Commit"}
+
+
+def test_each_step_of_a_branch_has_its_own_caption() -> None:
+    told = played_on(ask("take", run=opened(COMMITS)["run"], place={"round": 2}, choice="crash p2"), rounds=3)
+    run = run_of(told)
+    data = ask("view", run=told["run"], place={"step": len(run.steps)})["data"]
+    after_so_many_steps = [*(frame["captions"] for frame in data["frames"]), data["closing"]]
+    own_steps = run.steps[run.narrated :]
+    assert after_so_many_steps[run.narrated + 1 :] == [[sentence(step)] for step in own_steps]
+    assert after_so_many_steps[run.narrated] == run.telling.captions.get(run.narrated, [])
+
+
+def test_a_branch_says_which_event_of_its_story_will_not_happen() -> None:
+    crashed = ask("take", run=opened("paxos/value-adopted")["run"], place={"round": 4}, choice="crash a3")
+    told = played_on(crashed, rounds=6)
+    rounds = ask("view", run=told["run"], place=crashed["place"])["deck"]["rounds"]
+    assert len([each for each in rounds if "p1 crashes" in lead_of(each)]) == 1
+
+
+@pytest.mark.parametrize("name", lecture_files())
+@pytest.mark.soak(in_ci=["lecture/two-phase-commit"], covering="what-ifs of a story and of a free board")
+def test_a_prepared_what_if_goes_on_live_from_the_round_that_its_slide_shows(name: str) -> None:
+    for slide in slides_of_lecture(name):
+        for what_if in slide["what_ifs"]:
+            [run] = slide["runs"]
+            told = ask("open", **run.get("start", {"story": run.get("story")}))
+            request = {"place": {"round": what_if["at"]}, "actions": what_if["actions"]}
+            last = len(what_if["rounds"]) - 1
+            for shown in (1, last):
+                live = ask("what if", run=told["run"], shown=shown, **request)
+                live_round = live["deck"]["rounds"][live["place"]["round"] - live["deck"]["first"]]
+                prepared_round = what_if["rounds"][shown]
+                assert live_round["cursor"] == prepared_round["cursor"], what_if["question"]
+                assert lead_of(live_round) == lead_of(prepared_round), what_if["question"]
+
+
+def slides_of_lecture(name: str) -> Any:
+    script = lecture_page(name).files[slides_file_of(name)]
+    return json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n"))

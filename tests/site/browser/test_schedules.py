@@ -27,12 +27,18 @@ def test_a_proof_says_its_bound_and_its_claims() -> None:
     assert "Judged: AC1" in said
 
 
+def test_a_verdict_advises_no_option_of_the_command_line() -> None:
+    found = searched(opened(COMMITS, 4), END, crashes=1, losses=0, timeouts=1)
+    assert "Not tried: any step that sends a message while too many equal ones are in flight." in found["details"]
+
+
 def test_a_counterexample_is_one_more_run() -> None:
     found = searched(changed(COMMITS, "Coordinator.give_up", "Abort(", "Commit(", steps=0), START)
     frames = found["data"]["frames"]
     assert (found["ruling"], found["run"]) == ("falsified", 1)
     assert frames[-1]["violations"]
-    assert all(frame["captions"] for frame in frames)
+    assert all(frame["captions"] for frame in frames[1:])
+    assert found["data"]["closing"][1:] == [found["headline"]]
 
 
 def test_behind_a_cut_link_consistent_copies_are_proved_and_available_ones_refuted() -> None:
