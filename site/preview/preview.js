@@ -80,9 +80,13 @@
     });
   }
 
+  function linkedId() {
+    return decodeURIComponent(location.hash.slice(1));
+  }
+
   function lacksLinkedFigure() {
-    const id = decodeURIComponent(location.hash.slice(1));
-    return /^(story|title|dial)-/.test(id) && !document.getElementById(id);
+    const id = linkedId();
+    return /^(story|title|dial)-/.test(id) && !document.getElementById(id)?.matches(":not(.figure-awaited)");
   }
 
   async function awaitFigures() {
@@ -93,7 +97,10 @@
       if (!html?.includes(`data-version="${shownVersion}"`)) continue; // After an edit, `followEdits` reloads the page.
       await takeFiguresFrom(new DOMParser().parseFromString(html, "text/html"));
       // The page's scripts open a link to a figure only while the page loads.
-      if (wasLinkedToMissingFigure && !lacksLinkedFigure()) return location.reload();
+      if (wasLinkedToMissingFigure && !lacksLinkedFigure()) {
+        document.getElementById(linkedId())?.scrollIntoView({ behavior: "instant" }); // a reload keeps the place
+        return location.reload();
+      }
     }
   }
 

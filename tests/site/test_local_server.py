@@ -9,7 +9,7 @@ from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
 from tests.site.cache.checkout import PAGE_NAME, PING, Checkout
-from tests.site.conftest import drain
+from tests.site.conftest import drain, look
 from tests.site.local_server import fetch, request, running
 from tests.site.player import Player
 from tests.site.waiting import until
@@ -38,6 +38,10 @@ GATE = """    import os
         threading.Event().wait(0.05)
     handled = 0
 """
+IS_IN_SIGHT = """
+  const box = document.querySelector(arguments[0])?.getBoundingClientRect();
+  return box && scrollY > 0 && box.top < innerHeight && box.bottom > 0;
+"""
 STORY = f"{PING}/teaching/stories/02_refused.txt"
 
 
@@ -60,13 +64,28 @@ def shown(browser) -> str:
     return browser.execute_script("return document.body?.textContent ?? ''")
 
 
+def a_link_in_another_tab_leads_to_a_figure_before_and_after_it_is_drawn(browser, checkout, local):
+    """This lets the background begin."""
+    first_tab = browser.current_window_handle
+    browser.switch_to.new_window("tab")
+    try:
+        look(browser, height=300)
+        browser.get(f"{local}zh/{PAGE_NAME}.html?step=1#story-refused")
+        until(lambda: browser.execute_script(IS_IN_SIGHT, "#story-refused.figure-awaited"))
+        (checkout.folder / "go").touch()
+        until(lambda: browser.execute_script(IS_IN_SIGHT, "#story-refused trace-player[data-position='1']"))
+    finally:
+        browser.close()
+        browser.switch_to.window(first_tab)
+
+
 def test_a_page_comes_before_its_figures_and_follows_each_edit(browser, checkout, local):
     browser.get(f"{local}zh/{PAGE_NAME}.html")
     first = Player(browser, "answered", "board")
     first.keys(Keys.ARROW_RIGHT)
     assert len(browser.find_elements(By.CSS_SELECTOR, ".figure-awaited")) == 2
 
-    (checkout.folder / "go").touch()
+    a_link_in_another_tab_leads_to_a_figure_before_and_after_it_is_drawn(browser, checkout, local)
     until(lambda: not browser.find_elements(By.CSS_SELECTOR, ".figure-awaited"))
     assert first.round == 1  # The page was not reloaded under the reader.
     late = Player(browser, "refused", "board")

@@ -19,6 +19,8 @@ from consensus_lab.site.cache.parts import Parts, make
 from consensus_lab.site.cache.store import Made, Part, Product
 from consensus_lab.site.cache.workers import explanation_of
 from consensus_lab.site.edition import Edition
+from consensus_lab.site.figures import anchor
+from consensus_lab.site.pages import story_in
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.renderer import Renderer, renderer_for, warnings_of_mkdocs
 
@@ -88,7 +90,7 @@ def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried
     def text_of(part: Part) -> Made:
         if part not in figures:
             return get(part)
-        made = ready.get(part) or _notice("figure-awaited", tr("This figure is being drawn …"))
+        made = ready.get(part) or _placeholder(part)
         # `preview.js` finds a figure by these comments, to put it in the place of its placeholder.
         return Made(f"<!--figure-->\n\n{made.text}\n\n<!--/figure-->")
 
@@ -120,8 +122,16 @@ def _figures_in_time(
     return ready
 
 
-def _notice(html_class: str, sentence: str) -> Made:
-    return Made(f'<div class="{html_class}" data-search-exclude>{escape(sentence)}</div>')
+def _placeholder(part: Part) -> Made:
+    """Stand in for a figure. That of a story has the figure's id, so a link to the figure leads there at once."""
+    story = story_in(part.kind, part.arguments)
+    html_id = anchor(story, part.on_page) if story else ""
+    return _notice("figure-awaited", tr("This figure is being drawn …"), html_id)
+
+
+def _notice(html_class: str, sentence: str, html_id: str = "") -> Made:
+    id_attribute = f' id="{escape(html_id)}"' if html_id else ""
+    return Made(f'<div class="{html_class}"{id_attribute} data-search-exclude>{escape(sentence)}</div>')
 
 
 def not_found(contents: Contents, root: str) -> str:
