@@ -3,8 +3,10 @@
 import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.ui import Select
 
 from consensus_lab.board.svg import NARROW
+from consensus_lab.site.browser.live_story import as_written
 from tests.site.conftest import look
 from tests.site.player import Figure, in_playground, wait_for_picture
 from tests.site.test_playground import packed
@@ -86,6 +88,31 @@ def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board_and_f
     assert story.do("view") == "board"
     assert story.do("deck.rounds.at(-1).alarm")
     a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(story)
+    restoring_the_rule_brings_the_story_back(story)
+    typed_code_outlasts_a_link_whose_question_stands_above_its_own_protocol(story)
+
+
+def restoring_the_rule_brings_the_story_back(figure):
+    figure.until(lambda: "Commit(overdue.tx)" in figure.find(".lab-text").get_property("value"))
+    figure.find(".lab-undo").click()
+    figure.until(lambda: figure.do("laboratory.edits") == {})
+    assert figure.choices == [str(step.choice) for step in as_written("two-phase-commit/commits")[0].trace]
+    assert figure.do("laboratory.branch.saved.origin") == {}
+    assert "diverges" not in figure.find(".lab-status").text
+
+
+def typed_code_outlasts_a_link_whose_question_stands_above_its_own_protocol(figure):
+    figure.until(lambda: "Abort(" in figure.find(".lab-text").get_property("value"))
+    figure.find(".cm-content").send_keys("# mine")
+    figure.until(lambda: "# mine" in figure.find(".lab-text").get_property("value"))
+    run = packed(story="paxos", edits={"Acceptor.promise": "def promise(self, prepare, ctx):\n    pass"})
+    figure.browser.execute_script("location.hash = arguments[0]", f"board&run={run}")
+    figure.until(lambda: figure.find("[data-node=a1]").is_displayed())
+    assert "It has not run yet" in figure.find(".lab-consent").text
+    assert figure.do("laboratory.edits") == {}
+    Select(figure.find(".lab-boards")).select_by_value("two-phase-commit/commits")
+    figure.until(lambda: figure.find("[data-node=coordinator]"))
+    figure.until(lambda: "# mine" in figure.find(".lab-text").get_property("value"))
 
 
 def a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(figure):
@@ -144,14 +171,15 @@ def test_a_page_that_was_opened_as_a_file_says_how_to_get_more(browser, site):
 @pytest.mark.soak_only(
     ci_runs="test_code_in_a_link_is_shown_first_and_never_stored", in_file="tests/site/workbench/test_stored_work.py"
 )
-def test_a_link_with_code_starts_no_python_and_a_rule_that_was_only_typed_is_the_one_that_is_checked(browser, address):
+def test_a_link_runs_no_code_unasked_and_a_rule_that_was_only_typed_is_the_one_that_is_checked(browser, address):
     edits = {"ConsistentCopy.refuse": "def refuse(self, overdue, ctx):\n    pass"}
     run = packed(story="copies/partition-consistent", edits=edits)
     browser.get(f"{address}distribution.html#story-partition-consistent&run={run}")
     until(lambda: "playground.html" in browser.current_url)
     figure = Figure(browser)
     figure.said(".lab-consent", "It has not run yet")
-    assert not browser.execute_script("return ConsensusLab.python.life")
+    figure.until(lambda: figure.find("[data-node=left]").is_displayed())
+    assert figure.do("laboratory.edits") == {}
 
     figure = in_playground(browser, address, "copies/partition-consistent&rule=ConsistentCopy.refuse")
     figure.until(lambda: figure.find(".lab-text").get_attribute("data-rule") == "ConsistentCopy.refuse")

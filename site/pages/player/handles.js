@@ -33,7 +33,14 @@
     onBoard(now, before, place) {
       const { field } = this.player.board;
       field.querySelector("svg.board").setAttribute("role", "group");
-      for (const node of field.querySelectorAll("[data-node]")) this.choosable(node, at(now, node.dataset.node), node.dataset.node);
+      for (const node of field.querySelectorAll("[data-node]")) {
+        this.choosable(node, at(now, node.dataset.node), node.dataset.node);
+        // A node's name and its other words are parts of their own. The keyboard needs no further stop at them.
+        for (const part of field.querySelectorAll(`[data-of="${CSS.escape(node.dataset.node)}"]:not([data-node])`)) {
+          part.classList.toggle("lab-of-choice", Boolean(node.onclick));
+          part.onclick = node.onclick;
+        }
+      }
       for (const arrow of field.querySelectorAll(".arrow[data-fate]")) {
         const { from, to, name, fate } = arrow.dataset, [then, where] = fate === "flying" ? [now, place] : [before, { round: place.round - 1 }];
         const message = fate !== "lost" && then.flight.find((each) => each.from === from && each.to === to && each.name === name);

@@ -74,7 +74,7 @@
    */
   function showEditor(laboratory, unfold) {
     if (unfold) laboratory.figure.querySelector(".lab-rules").setAttribute("open", "");
-    laboratory.panel.editor?.show();
+    laboratory.panel.editor?.showLinked(Object.keys(laboratory.edits));
   }
 
   /** @param {string} release */

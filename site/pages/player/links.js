@@ -67,6 +67,15 @@
     return box;
   }
 
+  // The playground may show another protocol. That one is hidden until the link's own has opened, without the link's code.
+  async function askAboveItsBoard(laboratory, run) {
+    const box = consent(laboratory, run), { story, edition } = run;
+    laboratory.player.prepend(box);
+    if (story === laboratory.story) return;
+    box.classList.add("lab-before-its-board");
+    if (await lab.openBoard(laboratory, { story, edition })) box.classList.remove("lab-before-its-board");
+  }
+
   // The story tells which figure is meant, because the id may have gone to another one since the link was made.
   // A link that cannot be read has no story, and is refused in the figure that has its id.
   function figureFor(id, story) {
@@ -96,7 +105,7 @@
       const run = await reading;
       const hasEdits = Object.keys(run.edits).length > 0;
       if (hasEdits && !laboratory.free) openInPlayground(text);
-      else if (hasEdits) player.prepend(consent(laboratory, run));
+      else if (hasEdits) await askAboveItsBoard(laboratory, run);
       else await lab.openLinkedRun(laboratory, run);
     } catch (error) {
       laboratory.refuseLink(error instanceof BadLink ? error.message : lab.tr("It is damaged, or part of it was cut off when it was copied."));
@@ -108,6 +117,8 @@
     const step = Number(new URLSearchParams(location.search).get("step"));
     const player = step > 0 && /^#story-[\w-]+$/.test(location.hash) && document.querySelector(`${location.hash} trace-player`);
     if (!player) return;
+    player.closest("details")?.setAttribute("open", "");
+    player.closest("figure").scrollIntoView(); // a reload may have left the page elsewhere, and a figure opens only when it is near
     await player.ready;
     player.go(step);
   }

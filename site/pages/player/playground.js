@@ -45,15 +45,21 @@
     button.classList.toggle("lab-mends", ["recover", "resume", "heal"].includes(offer?.verb));
   }
 
+  const left = new Map(); // the run that was in sight on each board that the reader has left
+
+  // Promises whether the run has opened.
+  function openBoard(laboratory, run) {
+    const { branch, edits, edition } = laboratory;
+    if (branch) left.set(laboratory.story, { ...branch.saved, edits, edition });
+    return laboratory.take(run);
+  }
+
   async function begin(figure) {
     const player = figure.querySelector("trace-player"), boards = figure.querySelector(".lab-boards");
-    const left = new Map(); // the run that was in sight on each board that the reader has left
     await player.ready;
     const { laboratory } = player;
     async function open(story) {
-      const { branch, edits, edition } = laboratory;
-      if (branch) left.set(laboratory.story, { ...branch.saved, edits, edition });
-      const opened = await laboratory.take({ story, ...left.get(story) });
+      const opened = await openBoard(laboratory, { story, ...left.get(story) });
       if (opened && !story.includes("/") && matchMedia("(prefers-reduced-motion: no-preference)").matches) player.play();
     }
     player.goRound(0);
@@ -73,6 +79,6 @@
 
   function hasBoard(figure, name) { return [...figure.querySelectorAll(".lab-boards option")].some(({ value }) => value === name); }
 
-  Object.assign(lab, { Switches });
+  Object.assign(lab, { Switches, openBoard });
   document.querySelectorAll("figure.playground").forEach(begin);
 })(window.ConsensusLab = window.ConsensusLab || {});

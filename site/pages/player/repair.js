@@ -32,11 +32,12 @@
     }
 
     // The verdict is only about the judged run. Beside any other, a button offers to make that run.
+    // Neither is shown while the editor has other code than the runs.
     show() {
-      const { branch, edits } = this.laboratory;
+      const { branch, edits, panel } = this.laboratory;
       const hasEdits = Object.keys(edits).length > 0;
       const offersRun = this.storyShowsHarm && hasEdits && !branch.isStory;
-      const wanted = (branch.isStory && this.verdict) || offersRun;
+      const wanted = !panel.editor.hasDrafts && ((branch.isStory && this.verdict) || offersRun);
       if (wanted === this.shown) return; // a screen reader would read it again
       this.shown = wanted;
       this.box.hidden = !wanted;

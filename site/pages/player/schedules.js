@@ -3,6 +3,7 @@
   "use strict";
 
   const SIGNS = { proved: "✓", falsified: "✗" };
+  const WITHDRAWN = { headline: lab.tr("The code has changed since it was checked. Check it again.") };
 
   class Schedules {
     constructor(laboratory, kinds) {
@@ -28,6 +29,7 @@
         ? lab.tr("Test {trial} of {trials} …", { trial, trials })
         : lab.tr("{count} states, {depth} steps deep …", { count: states.toLocaleString("en"), depth }) });
       this.searching = true;
+      this.checkedTexts = this.laboratory.panel.editor.texts;
       this.check.textContent = lab.tr("Stop");
       this.show({ headline: lab.tr("Searching …") });
       try {
@@ -38,22 +40,35 @@
       this.check.textContent = lab.tr("Check every schedule");
     }
 
-    // The reader takes the verdict to be about the text in sight, also if it has not been replayed yet.
+    // The reader takes the verdict to be about all that they have typed, also if it has not been replayed yet.
     async putInForce() {
-      const { laboratory } = this, { editor } = laboratory.panel, { rule } = editor.text.dataset, text = editor.text.value;
-      const original = () => laboratory.ask({ ask: "source", rule }).catch(() => null); // a replay under way cancels it
-      if (!rule || text === (laboratory.edits[rule] ?? await original())) return true;
-      await laboratory.edit({ ...laboratory.edits, [rule]: text });
-      return laboratory.edits[rule] === text;
+      const { laboratory, checkedTexts } = this;
+      await laboratory.turn; // a replay may be under way
+      if (!areSame(laboratory.edits, checkedTexts)) await laboratory.edit(checkedTexts);
+      return areSame(laboratory.edits, checkedTexts);
     }
 
-    show({ ruling = "", headline = "", details = [] } = {}) {
+    show(finding = {}) {
+      this.finding = finding;
+      this.render();
+    }
+
+    // A verdict is withdrawn for as long as the editor has other code than was checked.
+    render() {
+      const isOld = this.finding.ruling && !areSame(this.checkedTexts, this.laboratory.panel.editor.texts);
+      const shown = isOld ? WITHDRAWN : this.finding, { ruling = "", headline = "", details = [] } = shown;
+      if (shown === this.shown) return; // a screen reader would read it again
+      this.shown = shown;
       // An edited rule is checked within bounds of its own, which the verdict names.
       const ownBounds = Object.keys(this.laboratory.edits).length > 0 && !this.fromHere.checked;
       this.bound.style.display = ownBounds ? "none" : "";
       this.verdict.dataset.ruling = ruling;
       this.verdict.replaceChildren(lab.element("strong", "", `${SIGNS[ruling] || ""} ${headline}`.trim()), ...(ownBounds ? details : [details.join(" ")]).map((text) => lab.element("p", "", text)));
     }
+  }
+
+  function areSame(texts, others) {
+    return Object.keys({ ...texts, ...others }).every((rule) => texts[rule] === others[rule]);
   }
 
   function labelled(field, words) {
