@@ -11,6 +11,14 @@
     open = null;
   }
 
+  // Closes the menu without a choice, and returns whether one was open.
+  function leaveMenu() {
+    if (!open?.box.isConnected) return false;
+    open.opener.focus({ preventScroll: true });
+    closeMenu();
+    return true;
+  }
+
   function item(className, words, act) {
     const made = lab.action(className, words, act);
     made.setAttribute("role", "menuitem");
@@ -51,11 +59,11 @@
   function move(box, event) {
     const items = [...box.querySelectorAll("button")], on = items.indexOf(document.activeElement);
     const to = { ArrowDown: (on + 1) % items.length, ArrowUp: (on + items.length - 1) % items.length }[event.key];
-    if (event.key === "Escape") { open.opener.focus({ preventScroll: true }); closeMenu(); }
+    if (event.key === "Escape") { event.preventDefault(); leaveMenu(); } // or a dialog around the figure would close, too
     if (to !== undefined) { event.preventDefault(); items[to].focus(); }
     event.stopPropagation();
   }
 
   document.addEventListener("click", (event) => { if (open && !open.box.contains(event.target)) closeMenu(); });
-  Object.assign(lab, { openMenu, closeMenu });
+  Object.assign(lab, { openMenu, closeMenu, leaveMenu });
 })(window.ConsensusLab = window.ConsensusLab || {});

@@ -325,7 +325,7 @@
     }
 
     key(event) {
-      const action = KEYS[event.key];
+      const action = !this.keysOfHost?.includes(event.key) && KEYS[event.key]; // the slides keep some keys for themselves
       const own = event.target.closest("select, summary, textarea, .lab-consent, .lab-link-report") || (event.key === " " && event.target.closest("button"));
       if (!action || own || event.defaultPrevented || event.altKey || event.ctrlKey || event.metaKey) return;
       event.preventDefault();

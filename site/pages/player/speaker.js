@@ -7,7 +7,8 @@
   "use strict";
 
   /** @typedef {{ minutes: number, clicks: object[], poll: object | null }} Slide */
-  /** @typedef {(slide: Slide, click: number, by: number) => number | null} ClickAfter */
+  /** @typedef {{ at: number, click: number, prepared: object | null, showsDetails: boolean }} Place What both windows show. */
+  /** @typedef {{ picture: string, caption: string, note: string }} Copy What a live what-if shows in the hall. */
   const isHere = new URLSearchParams(location.search).has("speaker");
 
   /** The time since the view was opened, or since "Restart the clock". A reload keeps it. */
@@ -40,9 +41,8 @@
   }
 
   /** The parts that the speaker sees beside the slide, and how they follow it.
-   * @param {HTMLElement} hall @param {HTMLElement} stage @param {(into: HTMLElement, at: number, click: number) => void} draw
-   * @param {ClickAfter} clickAfter */
-  function view(hall, stage, draw, clickAfter) {
+   * @param {HTMLElement} hall @param {HTMLElement} stage @param {(into: HTMLElement) => void} drawNext */
+  function view(hall, stage, drawNext) {
     const coming = lab.element("div", "slide"), next = lab.element("div", "speaker-next");
     const notes = lab.element("div", "speaker-notes"), clock = lab.element("div", "speaker-clock");
     const time = lab.element("time"), plan = lab.element("span"), watch = stopwatch();
@@ -57,16 +57,13 @@
       clock.classList.toggle("speaker-late", total > 0 && seconds >= (last + 1) * 60);
     }
 
-    /** @param {Slide[]} slides @param {number} at @param {number} click */
-    function show(slides, at, click) {
+    /** @param {Slide[]} slides @param {number} at */
+    function show(slides, at) {
       const slide = slides[at], until = (/** @type {number} */ end) => slides.slice(0, end).reduce((sum, each) => sum + each.minutes, 0);
       [first, last, total] = [until(at), until(at + 1), until(slides.length)];
       // Both pictures are laid out for a projector of 1280x720, and then scaled to their share of this window.
       hall.style.setProperty("--speaker-scale", String(Math.min((innerWidth * 0.56) / 1280, (innerHeight * 0.5) / 720)));
-      const nextClick = clickAfter(slide, click, 1);
-      if (nextClick !== null) draw(coming, at, nextClick);
-      else if (slides[at + 1]) draw(coming, at + 1, 0);
-      else coming.replaceChildren(lab.element("div", "slide-card", lab.tr("The end")));
+      drawNext(coming);
       if (noted !== at) notes.replaceChildren(...notesOf(at, slide));
       noted = at;
       tick();
@@ -75,29 +72,34 @@
     hall.classList.add("speaker");
     hall.addEventListener("close", () => close());
     stage.ariaLive = "off";
+    coming.inert = true;
     next.append(lab.element("p", "", lab.tr("The next click")), coming);
     clock.append(time, plan, lab.action("", lab.tr("Restart the clock"), () => { watch.restart(); tick(); }));
     setInterval(tick, 1000);
     return { show, parts: [next, notes, clock] };
   }
 
-  /** `go` shows a place that the other window has named.
-   * @param {{ start: HTMLElement, hall: HTMLElement, stage: HTMLElement, go: (at: number, click: number) => void,
-   *   draw: (into: HTMLElement, at: number, click: number) => void, clickAfter: ClickAfter }} slides */
-  function speaker({ start, hall, stage, draw, clickAfter, go }) {
+  /** The other window's messages lead to these calls: `follow` shows its place, `obey` carries out a command of the speaker's
+   * in the hall, and `showCopy` shows the hall's live what-if to the speaker. `sendCopy` asks for such a copy.
+   * @param {{ start: HTMLElement, hall: HTMLElement, stage: HTMLElement, drawNext: (into: HTMLElement) => void,
+   *   follow: (place: Place) => void, obey: (command: string) => void, sendCopy: () => void, showCopy: (copy: Copy) => void }} slides */
+  function speaker({ start, hall, stage, drawNext, follow, obey, sendCopy, showCopy }) {
     const lecture = start.dataset.file, warning = lab.element("p", "speaker-blocked");
     /** @type {Window | null} */
     let other = isHere ? opener : null;
-    let place = [0, 0];
+    /** @type {Place | null} */
+    let place = null;
 
-    /** @param {number} at @param {number} click */
-    function tell(at, click) { other?.postMessage({ lecture, place: [at, click] }, "*"); }
+    /** @param {object} message */
+    function send(message) { other?.postMessage({ lecture, ...message }, "*"); }
+
+    function tell() { send({ place }); }
 
     /** The clicker's keys may go to either window, so both are blanked together.
      * @param {boolean} isBlank */
     function blank(isBlank) {
       hall.classList.toggle("hall-blank", isBlank);
-      other?.postMessage({ lecture, isBlank }, "*");
+      send({ isBlank });
     }
 
     function openView() {
@@ -107,27 +109,41 @@
       warning.textContent = other ? "" : lab.tr("The browser has blocked the speaker's window. Allow pop-ups for this page, and press s again.");
     }
 
-    addEventListener("message", ({ data, source }) => {
+    addEventListener("message", ({ data, source, origin }) => {
       const sender = /** @type {Window | null} */ (source);
       if (!sender || data?.lecture !== lecture || !(isHere ? sender === opener : sender.opener === window)) return;
-      const isNew = other !== sender;
+      const isNew = other !== sender || data.isNew;
       other = sender;
-      if (data.place) go(Number(data.place[0]), Number(data.place[1]));
+      // A copy's picture is markup, so it counts only if it comes from this site. Any page could have opened this window.
+      const isFromThisSite = origin === location.origin && origin !== "null";
+      if (data.place) follow(data.place);
       else if ("isBlank" in data) hall.classList.toggle("hall-blank", Boolean(data.isBlank));
-      else if (isNew && hall.hasAttribute("open")) tell(place[0], place[1]);
+      else if (data.command && !isHere) obey(data.command);
+      else if (data.copy && isHere) showCopy({ ...data.copy, picture: isFromThisSite ? data.copy.picture : "" });
+      else if (isNew && !isHere && hall.hasAttribute("open")) {
+        tell();
+        sendCopy();
+      }
     });
-    if (isHere) setInterval(() => other?.postMessage({ lecture }, "*"), 1000);
+    if (isHere) setInterval(() => send({}), 1000);
 
     const button = Object.assign(lab.action("", lab.tr("Speaker's view (s)"), openView), { hidden: isHere });
-    const beside = isHere ? view(hall, stage, draw, clickAfter) : null;
+    const beside = isHere ? view(hall, stage, drawNext) : null;
     warning.role = "alert";
-    /** @param {Slide[]} slides @param {number} at @param {number} click */
-    function show(slides, at, click) {
-      place = [at, click];
+    /** @param {Slide[]} slides @param {Place} shown */
+    function show(slides, shown) {
+      place = shown;
       warning.textContent = "";
-      beside?.show(slides, at, click);
+      beside?.show(slides, shown.at);
     }
-    return { isHere, button, tell, blank, show, open: openView, parts: beside?.parts ?? [warning] };
+    return {
+      isHere, button, tell, blank, show, open: openView, parts: beside?.parts ?? [warning],
+      reachesHall: () => !isHere || Boolean(other && !other.closed),
+      greet: () => send({ isNew: true }),
+      command: (/** @type {string} */ command) => send({ command }),
+      sendCopy: (/** @type {Copy} */ copy) => send({ copy }),
+      warn: (/** @type {string} */ sentence) => { warning.textContent = sentence; },
+    };
   }
 
   lab.speaker = speaker;
