@@ -90,7 +90,7 @@ def _on_the_board(deck: Deck, at: int) -> list[Envelope]:
     """The messages for which the board's arrows in flight stand."""
     cast = deck.start.cast
     flight = _in_flight(deck, at)
-    drawn = []
+    drawn: list[Envelope] = []
     for arrow in deck.scene(at).arrows:
         if arrow.fate not in ("flying", "held"):
             continue

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from consensus_lab.kernel.display import NOTHING
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Tree
+from consensus_lab.presentation.picture import Board, Chip, Grid, Tree
 
 if TYPE_CHECKING:
     from consensus_lab.board.slide import Frame, Scene
@@ -78,22 +78,6 @@ def marks() -> dict[str, Mark]:
         "hidden": Mark("‹ › …", "grey", tr("there is more to see in a larger window")),
         "footnote": Mark("*1", "grey", tr("a long text, which is written out below the picture")),
     }
-
-
-def diagram_marks() -> list[Mark]:
-    """The signs of a sequence diagram."""
-    shared = marks()
-    return [
-        Mark("●─▶─▶", "ink", tr("the same message from each ● to each ▶; the current round is bold")),
-        Mark("○─▶", "ink", tr("a message whose sender has done something else since it left")),
-        Mark("↻", "ink", tr("a message that a node sends to itself")),
-        *(shared[name] for name in ("refused", "flying", "lost", "down", "paused", "star", "timer")),
-        shared["held"]._replace(sign="✂╌▷"),
-        Mark("▐█▌", "green", tr("an outcome, such as a decision or a committed entry")),
-        Mark(PENCIL, "blue", tr("a record has reached the disk")),
-        Mark("→ ←", "ink", tr("a client's request, and the answer to it")),
-        Mark("⋯", "grey", tr("messages that are summed up in one line; d draws them")),
-    ]
 
 
 def chips_of(scene: Scene) -> list[Chip]:

@@ -4,21 +4,24 @@ We read the cells of the screen, as a viewer does. Only for the order of time do
 """
 
 import re
-from unittest.mock import Mock, patch
+from itertools import groupby
+from unittest.mock import patch
 
+from consensus_lab.board.drawn import was_drawn
 from consensus_lab.board.legend import fate_words
 from consensus_lab.board.terminal import Foot, draw_diagram
-from consensus_lab.board.terminal.sequence import Lanes
-from consensus_lab.board.text import name_in
+from consensus_lab.board.terminal.lanes import Lanes
+from consensus_lab.board.text import name_in, width_of
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Grid, Tree
 from consensus_lab.sim import Reset
 from tests.board.whole_picture import cells_of
 
-TAILS = set("●○")
-TIPS = {"arrived": "▶◀", "refused": "⊘", "lost": "✗", "flying": "▷◁✂", "held": "▷◁✂"}
-LINES = set("─━╌")
+TAIL = "●"
+TIPS = {"arrived": "▶◀", "refused": "▶◀", "lost": "✗", "flying": "▷◁", "held": "▷◁"}
+SIGNS = set("│┊ ─━╌·●▶◀▷◁✗■□")
+IN_FLIGHT = ("flying", "held")
 NUMBERS = (
     r"(?<![\d.])\d+\.[a-z]\d+",  # a ballot
     r"(?<![\d.])\d+\.\d+(?!\d| ?(?:s\b|ms\b|秒|毫秒))",  # a zxid
@@ -33,12 +36,24 @@ class Picture:
     def __init__(self, model, size=(100, 30)):
         self.model = model
         self.scene = model.deck.scene(model.at)
-        draw = Mock(side_effect=Lanes.draw)
-        with patch.object(Lanes, "draw", lambda *arguments: draw(*arguments)):
+        calls = []
+        add_row = Lanes.add_row
+
+        def record(lanes, canvas, row, statuses):
+            top = len(canvas.rows)
+            add_row(lanes, canvas, row, statuses)
+            calls.append((canvas, row, canvas.rows[top:]))
+            self.words_left = lanes.words_left
+
+        self.words_left = 0
+        with patch.object(Lanes, "add_row", record):
             self.drawing = draw_diagram(model.slide, model.diagram, *size, status="", count="", foot=Foot(1, 1))
-        # The rounds are drawn from the bottom up.
-        rows_of_strokes = [row for call in reversed(draw.call_args_list) for row in call.args[2]]
-        self.events = [(y, stroke.event) for y, row in enumerate(rows_of_strokes) for stroke in row]
+        # The rounds are drawn from the bottom up, each on a canvas of its own, and then the older messages in flight.
+        parts = [list(part) for _, part in groupby(calls, key=lambda call: id(call[0]))]
+        below = [part for part in parts if part[0][1].events[0].fate in IN_FLIGHT and not part[0][1].is_current]
+        in_order = [call for part in (*reversed(parts[: len(parts) - len(below)]), *below) for call in part]
+        self.lines_of_rows = [(row, [[cell.text for cell in line] for line in lines]) for _, row, lines in in_order]
+        self.events = [(y, event) for y, (row, _) in enumerate(self.lines_of_rows) for event in row.events]
         self.xs = {spot.what: spot.x + spot.width // 2 for spot in self.drawing.spots}
         first_row = self.drawing.spots[0].y + 1
         rows = cells_of(self.drawing)[first_row : self.drawing.words]
@@ -50,16 +65,17 @@ class Picture:
     def flaws(self):
         if self.drawing.overflow or not self.current:
             yield "it lacks a part"
-        if set(self.xs) != set(self.model.world.cast.addresses):
-            yield "a node has no lane"
+        if [node for node in self.xs if node != CLIENT] != list(self.model.world.cast.addresses):
+            yield "the lanes are not those of the cast"
         yield from self._missing_messages()
         yield from self._missing_outcomes()
         yield from self._missing_numbers()
-        yield from self._misplaced_labels()
+        yield from self._misplaced_words()
         yield from self._early_outcomes()
         yield from self._early_ends()
         yield from self._events_of_the_future()
-        yield from self._stray_messages_in_flight()
+        yield from self._wrong_messages_in_flight()
+        yield from self._acts_of_the_dead()
         yield from self._wrong_phases()
         yield from self._repeated_words()
 
@@ -67,9 +83,11 @@ class Picture:
         """Each arrow with its row, and with its true steps, which a fold changes to draw a wave as one arrow."""
         events = self.model.diagram.still.events
         for y, drawn in self.events:
-            if drawn.to and drawn.fate in ("flying", "held"):
+            if drawn.kind != "message":
+                continue
+            if drawn.fate in IN_FLIGHT:
                 yield y, drawn
-            elif drawn.to:
+            else:
                 of_round = self.model.diagram.still._all_events(events.round_of[drawn.ended])
                 key = (drawn.serial, drawn.to, drawn.value)
                 yield y, next((each for each in of_round if (each.serial, each.to, each.value) == key), drawn)
@@ -116,19 +134,44 @@ class Picture:
     def _events_of_the_future(self):
         round_of = self.model.diagram.still.events.round_of
         for _, event in self.events:
-            has_ended = event.to and event.fate not in ("flying", "held")
+            has_ended = event.to and event.fate not in IN_FLIGHT
             if round_of[event.ended if has_ended else event.step] > self.model.at:
                 yield f"future: {event.line}"
 
-    def _stray_messages_in_flight(self):
-        round_of = self.model.diagram.still.events.round_of
-        group_of = self.model.world.cast.group_of
-        flying = [arrow for arrow in self.scene.arrows if arrow.fate in ("flying", "held")]
-        of_board = {(group_of(arrow.sender), group_of(arrow.to), arrow.kind) for arrow in flying}
-        for _, event in self.events:
-            is_old = event.fate in ("flying", "held") and round_of[event.step] < self.model.at
-            if is_old and (group_of(event.lane), group_of(event.to), type(event.value)) not in of_board:
-                yield f"in flight: {event.line}"
+    def _wrong_messages_in_flight(self):
+        """The diagram has exactly the messages in flight that a crash of their sender would spare."""
+        flight = self.model.world.network.flight
+        drawn = [envelope for envelope in flight if was_drawn(self.model.deck, self.model.at, envelope)]
+        expected = {(envelope.sender, envelope.to, repr(envelope.message)) for envelope in drawn}
+        found = {(event.lane, event.to, repr(event.value)) for _, event in self.events if event.fate in IN_FLIGHT}
+        links = {message[:2] for message in found}
+        labels = {(event.lane, event.to, type(event.value)) for _, event in self.events if event.fate in IN_FLIGHT}
+        for envelope in drawn:  # Two messages with the same label share an arrow.
+            if (*envelope.link, type(envelope.message)) not in labels:
+                yield f"in flight: {envelope} is missing"
+        yield from (f"in flight: nobody has seen {message}" for message in found - expected)
+        on_screen = {link for row in self.rows for link in self._links_in(row, "flying")}
+        if on_screen - links or (links - on_screen and not any("↓" in row or "↑" in row for row in self.rows)):
+            yield f"in flight: the screen has {on_screen}, and not {links}"
+
+    def _links_in(self, row, fate):
+        """What a viewer reads from the signs of a row: an arrow from each tail to each tip."""
+        senders = [node for node, x in self.xs.items() if row[x] == TAIL]
+        receivers = [node for node, x in self.xs.items() if set(row[x - 1 : x + 2]) & set(TIPS[fate])]
+        return {(sender, to) for sender in senders for to in receivers}
+
+    def _acts_of_the_dead(self):
+        """An arrow that leaves a node below its crash says that it is older, or else that it has not arrived."""
+        down = set()
+        for row, lines in self.lines_of_rows:
+            words = "".join(map("".join, lines))
+            for event in row.events:
+                if event.kind == "down" and not event.name:
+                    down = down | {event.lane} if event.on else down - {event.lane}
+            senders = {event.lane for event in row.events if event.to and event.fate == "arrived"}
+            is_dated = any(date in words for date in (tr("sent before the crash"), tr("sent earlier")))
+            if senders and senders <= down and not is_dated:
+                yield f"crash: {words}"
 
     def _wrong_phases(self):
         phases = self.model.deck.scene(self.model.at, details=True).board.phases
@@ -139,11 +182,16 @@ class Picture:
         for row in self.rows:
             text = "".join(row)
             for heading, names in zip(headings, phases.messages, strict=True):
-                if text.startswith(f" {heading} "):
+                if text.rstrip().endswith(f"  {heading}"):
                     strangers = set().union(*phases.messages) - names
-            is_arrow = set(row) & {*TAILS, *"╭╮↻"} and "↻ " + tr("a message to itself") not in text
-            words = {word.replace("vote", "Notification") for word in re.findall("[A-Za-z]+", text)}
-            if is_arrow and words & strangers:
+            # A heading waits for a row that has room for it. Older messages in flight stand under none.
+            has_room = text.endswith(" " * (max(map(width_of, headings)) + 3)) or text.rstrip().endswith(
+                tuple(headings)
+            )
+            is_old = self._links_in(row, "flying") and "▍" not in row
+            label = "".join(row[self.words_left :]).split("  ")[0]
+            words = {word.replace("vote", "Notification") for word in re.findall("[A-Za-z]+", label)}
+            if TAIL in row and has_room and not is_old and words & strangers:
                 yield f"phase: {text}"
 
     def _repeated_words(self):
@@ -159,40 +207,24 @@ class Picture:
             if not all(number in caption for number in re.findall(r"[a-z\d.]*\d", thought.text)):
                 yield f"words: the caption does not say {thought.text}"
 
-    def _xs_of(self, name):
-        return [self.xs[node] for node in self.model.world.cast.groups.get(name, [name])]
-
     def _missing_messages(self):
-        texts = ["".join(row) for row in self.current]
         for arrow in self.scene.arrows:
-            if CLIENT in (arrow.sender, arrow.to):
-                is_drawn = any(("→" if arrow.sender == CLIENT else "←") in text for text in texts)
-            else:
-                is_drawn = any(self._draws(y, arrow, texts) for y in range(len(texts)))
-            if not is_drawn:
+            if not any(self._draws(row, arrow) for row in self.current):
                 yield f"message: {arrow.sender} -> {arrow.to} {arrow.label} ({arrow.fate})"
 
-    def _draws(self, y, arrow, texts):
-        row = self.current[y]
-        has_tail = any(row[x] in TAILS for x in self._xs_of(arrow.sender))
-        has_tip = any(set(row[x - 1 : x + 2]) & set(TIPS[arrow.fate]) for x in self._xs_of(arrow.to))
-        # A label above an arrow also holds for the arrows right below, if they begin where it hooks on.
-        tails = [x for x, cell in enumerate(row) if cell in TAILS]
-        words = texts[y]
-        for above in range(y - 1, -1, -1):
-            cells = {self.current[above][x] for x in tails}
-            if cells & set("╭╮"):
-                words += texts[above]
-            if not cells & TAILS:
-                break
+    def _draws(self, row, arrow):
+        group_of = self.model.world.cast.group_of
+        links = self._links_in(row, arrow.fate)
+        has_ends = any(arrow.sender in (one, group_of(one)) and arrow.to in (to, group_of(to)) for one, to in links)
+        words = "".join(row[self.words_left :])
         is_renamed = arrow.label in self.scene.board.on_arrows.values()
         has_name = is_renamed or any(name in words for name in (name_in(arrow.label), arrow.technical_name))
-        return has_tail and has_tip and has_name
+        return has_ends and has_name
 
     def _missing_outcomes(self):
         text = "\n".join("".join(row) for row in self.current)
         for outcome in self._outcomes_on_the_board():
-            if outcome not in text and not re.search(r"▐.* … |✗.* … ", text):  # A long list names only its ends.
+            if outcome.removeprefix("✗ ") not in text and not re.search(r"[■□].* … ", text):  # A long list names only its ends.
                 yield f"outcome: {outcome}"
 
     def _outcomes_on_the_board(self):
@@ -225,17 +257,23 @@ class Picture:
                     if len(numbers) > 1 and missing:
                         yield f"number: {missing} of {sentence!r}"
 
-    def _misplaced_labels(self):
-        for y, row in enumerate(self.rows):
-            text = "".join(row)
-            if LINES & set(row) and TAILS & set(row):
-                for node, x in self.xs.items():
-                    if row[x] not in {*LINES, *TAILS, *"".join(TIPS.values()), *"│┊ "}:
-                        yield f"label: it covers the lane of {node}: {text}"
-            elif re.search("[╭╮]", text):
-                hook = row.index("╭" if "╭" in row else "╮")
-                if self.rows[y + 1][hook] not in TAILS and "↓" not in self.rows[y + 1]:
-                    yield f"label: it is not tied to a sender: {text}"
-                has_room = sorted(self.xs.values())[1] - min(self.xs.values()) > 10
-                if has_room and any(f"({fate_words()[fate]})" in text for fate in ("lost", "refused")):
-                    yield f"label: its fate stands over the lanes: {text}"
+    def _misplaced_words(self):
+        """The lanes hold only signs, which agree with the row's events. The words begin in their arrow's own row."""
+        left = min(self.xs.values())
+        for row, (line, *_) in self.lines_of_rows:
+            text = "".join(line)
+            event = row.events[0]
+            if not SIGNS.issuperset(line[left : self.words_left]) or not line[self.words_left].strip():
+                yield f"words: they are not in their column: {text}"
+            links = {(each.lane, each.to) for each in row.events if each.to not in ("", each.lane)}
+            if event.to and self._links_in(line, event.fate) != links:
+                yield f"arrow: its signs do not say {links}: {text}"
+
+    def arrows_without_their_words(self):
+        """The arrows whose own row lacks a part of their label, or their fate."""
+        for row, lines in self.lines_of_rows:
+            event = row.events[0]
+            words = "".join(lines[0][self.words_left :])
+            is_whole = words.startswith(event.text) and fate_words().get(event.fate, "") in words
+            if event.to and (len(lines) > 1 or not is_whole):
+                yield "".join(lines[0])

@@ -7,12 +7,10 @@ import pytest
 from textual.color import Color
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.legend import diagram_marks, marks
 from consensus_lab.board.stills.growing import GrowingStill
 from consensus_lab.board.stills.rounds import RoundEvents
-from consensus_lab.board.terminal import Foot, draw_diagram
 from consensus_lab.board.terminal.growing import GrowingDiagram
-from consensus_lab.kernel import Disconnected
+from consensus_lab.kernel import CLIENT, Disconnected
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols.three_phase_commit import messages as three_phase_messages
 from consensus_lab.protocols.two_phase_commit import messages as two_phase_messages
@@ -32,6 +30,7 @@ from tests.conftest import REPO
 from tests.tui.screens import toy_session
 
 BASIC_RUNS = ["two-phase-commit/commits", "three-phase-commit/commits", "paxos/one-proposer", "zab/one-write"]
+FOUR_PROTOCOLS = ("two-phase-commit/", "three-phase-commit/", "paxos/", "zab/")
 SUBJECTS_OF_THE_PATH = (
     "two-phase-commit/",
     "three-phase-commit/",
@@ -89,6 +88,18 @@ def text_of(model, size=(100, 30)):
     return page(model, None, *size).plain()
 
 
+def words_of(model, size=(100, 30)):
+    """The words of each row, with single spaces."""
+    picture = Picture(model, size)
+    return [" ".join("".join(lines[0][picture.words_left :]).split()) for _, lines in picture.lines_of_rows]
+
+
+def rows_of(model):
+    """The words of all rows without the names of phases, each row in a line."""
+    headings = r" (VOTE|DECIDE|PRECOMMIT|COMMIT|ELECTION|DISCOVERY|SYNCHRONIZATION|BROADCAST)$"
+    return re.sub(headings, "", "\n".join(words_of(model)), flags=re.MULTILINE)
+
+
 def after_rounds(model, count):
     for _ in range(count):
         model.forward()
@@ -101,50 +112,67 @@ def test_a_basic_run_fits_one_window_with_all_its_nodes(story, language):
     with speaking(language):
         model = diagram_of(story, at=99)
         text = text_of(model)
-    assert set(Picture(model).xs) == set(model.world.cast.addresses)
+    assert set(Picture(model).xs) == {CLIENT, *model.world.cast.addresses}
     assert len(text.splitlines()) == 30
     assert not re.search("[↑↓]", text), text
 
 
-def test_the_current_round_is_bright_and_later_ones_are_hidden():
-    lines = text_of(diagram_of("three-phase-commit/commits", at=3)).splitlines()
-    assert [re.sub(r"\W+", " ", line).split() for line in lines if "━" in line] == [["3", "Yes", "Yes"]]
-    assert any("─ CanCommit ─" in line for line in lines)
-    assert any("PreCommit (in flight)" in line for line in lines)
-    assert not any("PreAck" in line for line in lines)
+def test_the_current_round_is_bright_and_neither_later_ones_nor_unseen_messages_are_drawn():
+    model = diagram_of("three-phase-commit/commits", at=3)
+    assert rows_of(model).splitlines() == [
+        "Begin client → coordinator",
+        "CanCommit coordinator → p1 p2",
+        "Yes p1 p2 → coordinator",
+    ]
+    (bright,) = (line for line in text_of(model).splitlines() if "━" in line)
+    assert re.match(r" +3▍ +│ +◀━+●━+● +Yes", bright)
+    model.details = True
+    assert "PreCommit T1 coordinator → p1 p2 about to leave" in rows_of(model)
 
 
-def test_a_lost_label_keeps_off_the_lane_of_the_node_that_got_its_copy():
+def test_a_broadcast_has_all_of_its_recipients():
+    rows = rows_of(diagram_of("paxos/one-proposer", at=4))
+    assert re.search(r"Accept 1.p1 red p1 → a1 a2\n.*Accept 1.p1 red p1 → a3 in flight", rows, re.DOTALL)
+
+
+def test_a_message_that_is_lost_with_its_sender_stands_above_the_crash():
     picture = Picture(diagram_of("two-phase-commit/coordinator-crashes-after-one", at=5))
     lost, crash = ("".join(row) for row in picture.current[:2])
-    assert re.search(r"●╌+│╌+ Commit ╌+✗╌+✗ lost", lost)
-    assert crash.split() == ["▍", "✗", "crash", "│", "│", "│"]
+    assert re.search(r"●╌+✗╌+✗ +Commit  coordinator → p2 p3  lost", lost)
+    assert re.search(r"│ +✗ +│ +│ +│ +coordinator crashes", crash)
 
 
 def test_a_participant_is_blocked_below_its_vote_whether_that_is_lost_at_once_or_later():
-    below_the_votes = r"✗ crash.*\n.*lost ✗╌+ Yes ╌+●╌+●\n.*blocked +blocked"
-    assert re.search(below_the_votes, text_of(diagram_of("two-phase-commit/blocked", at=3)))
+    ending = "coordinator crashes\nYes p1 p2 → coordinator {}\np1 p2: blocked"
+    assert rows_of(diagram_of("two-phase-commit/blocked", at=3)).endswith(ending.format("lost"))
     model = diagram_of(free_session(free_board("two-phase-commit")))
     after_rounds(model, 2)
     model.take(Crash("coordinator"))
-    assert re.search(r"sends Yes +sends Yes\n.*✗ crash.*\n.*blocked +blocked", text_of(model))
-    text = after_rounds(model, 1)
-    assert re.search(below_the_votes, text), text
-    assert (text.count("blocked"), text.count("sends")) == (2, 0)
+    assert rows_of(model).endswith(ending.format("in flight"))
+    after_rounds(model, 1)
+    assert rows_of(model).endswith(ending.format("lost"))
 
 
 def test_an_entry_is_deleted_below_the_snapshot_that_replaces_it():
-    assert re.search(r"heals ·+\n.*SNAP 2\.1.*\n.*✗ 1\.1 deleted", text_of(diagram_of("zab/isolated-leader", at=7)))
-
-
-def test_an_old_message_that_the_board_omits_is_not_drawn_in_flight():
-    assert "Promise" not in text_of(diagram_of("paxos/nack", at=6))
+    assert re.search(r"heals\nSNAP 2\.1.*\nn3: 1\.1 deleted", rows_of(diagram_of("zab/isolated-leader", at=7)))
 
 
 def test_a_latecomers_messages_stand_under_their_own_phases():
     text = text_of(diagram_of("zab/proposal-discarded", at=8))
-    assert re.search(r"DISCOVERY .* ACKEPOCH .*\n SYNCHRONIZATION +8 ", text), text
+    assert re.search(r"ACKEPOCH .* DISCOVERY *\n +8▍.* SYNCHRONIZATION", text), text
     assert "BROADCAST" not in text_of(diagram_of("zab/trunc", at=4)), "its last ACK only answers UPTODATE"
+
+
+def test_clients_share_a_lane_and_the_words_tell_them_apart():
+    rows = rows_of(diagram_of("zab/stale-read", at=4))
+    assert all(words in rows for words in ("client A → n3", "n1 → client B", "SyncRequest client C → n1"))
+    assert CLIENT not in Picture(diagram_of("zookeeper/exclusive-lock", at=3)).xs, "its clients are nodes"
+
+
+def test_a_reported_state_has_the_captions_word():
+    model = diagram_of("three-phase-commit/counts-reports", at=6)
+    assert '"in doubt"' in model.slide.headline
+    assert "StateReport in doubt p3 → p2" in rows_of(model)
 
 
 @pytest.mark.parametrize(
@@ -184,27 +212,27 @@ def test_what_the_caption_repeats_is_left_to_the_details(story, at, language, wo
 def test_a_fold_says_what_it_holds_and_shows_the_rejection_that_its_caption_is_about():
     model = diagram_of("paxos/duel", at=12)
     text = "\n".join("".join(row) for row in Picture(model).current)
-    assert re.search(r"more messages: .*Prepare.*Accept 4\.p2 blue.*rejected ⊘.*a3: promised 5\.p1", text, re.DOTALL)
-    assert all(words in after_rounds(model, 1) for words in ("⋯ They duel three more times.", "▐red chosen (5.p1)▌"))
+    assert re.search(r"more messages: .*Prepare.*Accept 4\.p2 blue.*rejected.*a3: promised 5\.p1", text, re.DOTALL)
+    assert all(words in after_rounds(model, 1) for words in ("⋯ They duel three more times.", "red chosen (5.p1)"))
 
 
-def test_a_plan_chooses_only_the_order_of_the_lanes_and_their_titles():
+def test_a_plan_chooses_only_the_titles_of_the_lanes():
     text = text_of(diagram_of("paxos/duel", at=3))
-    assert text.splitlines()[1].split() == ["p1", "a1", "a2", "a3", "p2", "l1", "l2"]
-    assert "wants red" in text.splitlines()[2]
-    assert "distinguished" in text_of(diagram_of("paxos/distinguished-proposer", at=1)).splitlines()[2]
+    assert text.splitlines()[1].split()[:8] == ["client", "p1", "p2", "a1", "a2", "a3", "l1", "l2"]
+    assert "p1: wants red" in text.splitlines()[1]
+    assert "distinguished" in text_of(diagram_of("paxos/distinguished-proposer", at=1)).splitlines()[1]
     assert "Prepare 1.p1" in text_of(diagram_of("paxos/one-proposer", at=2)), "its figure calls the ballot n"
     assert "Yes" in text_of(diagram_of("two-phase-commit/only-informed-lost", at=3)), "its figure begins later"
-    assert "new leader" not in text_of(diagram_of("zab/new-leader", at=2)).splitlines()[2], "n2 is not elected yet"
+    assert "new leader" not in text_of(diagram_of("zab/new-leader", at=2))[100:], "n2 is not elected yet"
 
 
 @pytest.mark.parametrize(
     ("story", "at", "words", "tone"),
     [
-        ("two-phase-commit/commits", 9, "commit", "green"),
-        ("two-phase-commit/one-votes-no", 9, "abort", "red"),
+        ("two-phase-commit/commits", 9, "p1 p2: commit", "green"),
+        ("two-phase-commit/one-votes-no", 9, "p1: abort", "red"),
         ("paxos/one-proposer", 4, "red chosen (1.p1)", "red"),
-        ("zab/trunc", 3, "✗ 2.2 2.3 2.4 deleted", "red"),
+        ("zab/trunc", 3, "n3: 2.2 2.3 2.4 deleted", "red"),
     ],
 )
 def test_an_outcome_has_the_boards_words_and_color(story, at, words, tone):
@@ -213,7 +241,8 @@ def test_an_outcome_has_the_boards_words_and_color(story, at, words, tone):
 
 
 def test_a_decision_is_one_outcome_even_if_it_reaches_the_disk_a_round_later():
-    assert text_of(diagram_of("two-phase-commit/presumed-abort", at=99)).count("▐abort▌") == 2
+    deciders = re.findall(r"(.*): abort$", rows_of(diagram_of("two-phase-commit/presumed-abort", at=99)), re.MULTILINE)
+    assert sorted(" ".join(deciders).split()) == ["p1", "p2"]
 
 
 def test_a_commit_does_not_seem_to_follow_from_too_few_answers():
@@ -229,21 +258,16 @@ def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
     assert re.search(r"vote n5 \(epoch 3.*elects n5.*n4 thinks", text, re.DOTALL)
 
 
-def test_a_node_that_has_voted_does_not_seem_silent():
-    model = diagram_of("three-phase-commit/waits-in-doubt", at=2)
-    assert "Yes (in flight)" in text_of(model)
-    assert re.search(r"sends Yes +sends Yes\n.*✗ crash", after_rounds(model, 1))
-
-
-def test_an_arrow_between_groups_reaches_each_of_their_servers_and_the_leaders_have_stars():
+def test_an_arrow_between_groups_reaches_each_of_their_servers_and_the_leaders_are_marked():
     picture = Picture(diagram_of("replicated-commit/commits", at=7))
     tips = {node for node, x in picture.xs.items() for row in picture.current if row[x] in "◀▶"}
     assert tips == {"a1", "a2", "a3", "b1", "b2", "b3"}
-    assert re.findall(r"(\w+) ★", picture.drawing.plain()) == ["a1", "s1", "b1"]
+    assert [node for node, x in picture.xs.items() if picture.rows[0][x] != " "] == ["s1", "a1", "b1"]
 
 
 def test_each_node_that_the_board_calls_learned_has_that_outcome():
-    assert "".join(map("".join, Picture(diagram_of("paxos/duel", at=13)).current)).count("▐learned red▌") == 4
+    learners = re.findall(r"(.*): learned red", rows_of(diagram_of("paxos/duel", at=13)))
+    assert sorted(" ".join(learners).split()) == ["l1", "l2", "p1", "p2"]
 
 
 def test_escape_returns_to_the_round_in_which_an_arrived_message_was_lost():
@@ -255,8 +279,8 @@ def test_escape_returns_to_the_round_in_which_an_arrived_message_was_lost():
 
 
 def test_the_margin_names_each_phase_once():
-    margin = re.findall(r"^ ([A-Z]+) +\d+ ", text_of(diagram_of("zab/normal", at=99)), re.MULTILINE)
-    assert re.search("PRECOMMIT +4 ", text_of(diagram_of("three-phase-commit/partition-splits", at=5)))
+    margin = re.findall(r"  ([A-Z]+) *$", text_of(diagram_of("zab/normal", at=99)), re.MULTILINE)
+    assert re.search(r" 4 .* PRECOMMIT", text_of(diagram_of("three-phase-commit/partition-splits", at=5)))
     assert margin == ["ELECTION", "DISCOVERY", "SYNCHRONIZATION", "BROADCAST"]
 
 
@@ -270,18 +294,13 @@ def test_earlier_arrows_are_legible_on_a_projector(theme):
     assert min(contrast(shade, colours.background) for shade in shades) >= 4.5
 
 
-def test_a_sign_has_one_meaning_in_both_views():
-    meanings = {mark.sign: mark.meaning for mark in marks().values()}
-    assert [mark for mark in diagram_marks() if meanings.get(mark.sign, mark.meaning) != mark.meaning] == []
-
-
 def test_a_message_in_flight_does_not_betray_that_it_will_be_rejected():
     model = diagram_of("paxos/duel", at=6)
     model.details = True
     assert "Accept 1.p1 red" in text_of(model)
-    assert "⊘" not in text_of(model)
+    assert "rejected" not in rows_of(model)
     model.show(7)
-    assert "⊘ rejected" in text_of(model)
+    assert "Accept 1.p1 red p1 → a1 a2 a3 rejected" in rows_of(model)
 
 
 def test_a_branch_shows_faults_timeouts_and_disks():
@@ -289,14 +308,14 @@ def test_a_branch_shows_faults_timeouts_and_disks():
     heads = text_of(model).splitlines()[1]
     vote = model.world.network.flight[0]
     model.take(Drop(vote.sender, vote.to, vote.message))
-    assert re.search("✗ lost.*in flight", text_of(model), re.DOTALL), "the other vote is still on its way"
+    assert "Yes p1 → coordinator lost" in rows_of(model)
     text = after_rounds(model, 3)
     assert text.splitlines()[1].split()[:2] == heads.split()[:2]
-    assert all(words in text for words in ("◷ timeout", "▐decided abort▌"))
+    assert all(words in text for words in ("coordinator times out", "coordinator: decided abort"))
     assert "Ann's bank" in text, "the board says so, too"
-    assert not any(words in text for words in ("✎", "T1"))
+    assert not any(words in text for words in ("to disk", "T1"))
     model.take(Crash("p1"))
-    assert all(words in text_of(model) for words in ("✗ crash", "✎ Prepared", "p1 ✗"))
+    assert all(words in text_of(model) for words in ("p1 crashes", "“Prepared” to disk", " down"))
     model.details = True
     assert "Abort T1" in text_of(model)
     model.back_to_the_story()
@@ -306,13 +325,15 @@ def test_a_branch_shows_faults_timeouts_and_disks():
 def test_a_decision_stands_above_the_message_that_announces_it_even_if_a_crash_follows():
     model = diagram_of("two-phase-commit/commits", at=4)
     model.take(Crash("coordinator"))
-    assert re.search("decided commit.*sends Commit.*✗ crash", text_of(model), re.DOTALL)
+    assert re.search(
+        "decided commit.*Commit coordinator → p1 p2 in flight\ncoordinator crashes", rows_of(model), re.DOTALL
+    )
 
 
-def test_a_message_that_outlives_its_sender_has_a_hollow_tail():
-    model = diagram_of("two-phase-commit/commits", at=1)
+def test_a_message_that_outlives_its_sender_says_so():
+    model = diagram_of("two-phase-commit/commits", at=4)
     model.take(Crash("coordinator"))
-    assert re.search(r"sends VoteRequest.*✗ crash.*○━+ VoteRequest", after_rounds(model, 1), re.DOTALL)
+    assert re.search(r"coordinator crashes.*━.*Commit .* sent before the crash", after_rounds(model, 1), re.DOTALL)
 
 
 @pytest.mark.parametrize("details", [False, True])
@@ -322,14 +343,14 @@ def test_a_users_protocol_shows_its_timers_by_name_and_the_message_that_a_node_s
     model = diagram_of(free_session(free_board(str(file))))
     model.details = details
     text = after_rounds(model, 3)
-    assert re.search(r"◷ Coin\(side=1\).*↻ Whisper\(value=1\).*▐decided: 1▌", text, re.DOTALL), text
+    assert re.search(r"timer Coin\(side=1\).*Whisper\(value=1\)  s1 → itself.*s1: decided: 1", text, re.DOTALL), text
 
 
 def test_an_improvised_election_takes_one_line_and_its_connections_are_details():
     model = diagram_of(free_session(free_board("zab", nodes=5)))
     assert "vote n" in after_rounds(model, 1)
     text = after_rounds(model, 4)
-    assert re.search(r"ELECTION +1–\d +⋯ n5 is elected\.\n.*FOLLOWERINFO", text), text
+    assert re.search(r"1–\d +⋯ n5 is elected\. +ELECTION *\n.*FOLLOWERINFO", text), text
     assert not re.search("vote n|Connect", text)
     model.details = True
     assert "Connect" in text_of(model, (100, 60))
@@ -351,7 +372,7 @@ def test_votes_that_cross_take_one_row_for_each_broadcast():
 
 def test_a_loss_stands_below_the_partition_that_causes_it_and_the_partition_names_its_sides():
     text = text_of(diagram_of("three-phase-commit/partition-splits", at=4))
-    assert re.search(r"splits: coordinator \| p1 p2.*\n.*PreCommit.*✗╌+✗ lost", text)
+    assert re.search(r"splits: coordinator \| p1 p2.*\n.*✗╌+✗ +PreCommit .* lost", text)
 
 
 def test_the_diagram_gives_a_nodes_reason_as_the_board_does():
@@ -368,8 +389,8 @@ def test_rivals_in_a_users_protocol_do_not_share_an_arrow(tmp_path):
     file = tmp_path / "mine.py"
     file.write_text(TEMPLATE, encoding="utf-8")
     text = after_rounds(diagram_of(free_session(free_board(str(file)))), 3)
-    requests = [line for line in text.splitlines() if "━ RequestVote" in line]
-    assert {len(re.findall("[●○]", line)) for line in requests} == {1}, text
+    requests = [line for line in text.splitlines() if re.search("━.* RequestVote", line)]
+    assert {line.count("●") for line in requests} == {1}, text
 
 
 def test_a_long_run_lays_out_only_the_rounds_in_sight_and_scrolls_below_its_heads(monkeypatch):
@@ -393,7 +414,9 @@ def test_any_window_gets_a_diagram(size):
 
 
 @pytest.mark.parametrize("story", ["paxos/value-adopted", "zab/proposal-discarded"])
-def test_a_round_looks_the_same_whether_or_not_its_future_is_known(story):
+def test_a_round_looks_the_same_whether_or_not_its_future_is_known(story, monkeypatch):
+    """Only the lane and the letters of the clients are there from the start, so that nothing jumps later."""
+    monkeypatch.setattr(RoundEvents, "letter_of_client", lambda *_: "")
     whole = diagram_of(story).deck
     for at in range(1, whole.last):
         count, reordered = whole.path_to(at)
@@ -401,6 +424,7 @@ def test_a_round_looks_the_same_whether_or_not_its_future_is_known(story):
             beginning = Deck(whole.start, whole.steps[:count], whole.telling)
             slide = whole.slide(at)
             diagrams = [GrowingDiagram(GrowingStill(deck, details=True)) for deck in (whole, beginning)]
+            diagrams[1].still.events.has_outside_clients = True
             assert diagrams[0].draw(slide, 100, 30).rows == diagrams[1].draw(slide, 100, 30).rows
 
 
@@ -420,5 +444,8 @@ def test_every_round_says_what_the_board_says_and_fits_a_small_window(story):
         flight = [sent for sent in model.world.network.flight if not isinstance(sent.message, Disconnected)]
         links = Counter(sent.link for sent in flight if sent.sender != sent.to)
         assert Counter((event.lane, event.to) for event in events.in_flight(at)) == links
-        drawing = draw_diagram(model.slide, model.diagram, 80, 24, status="", count="", foot=Foot(1, 1))
+        small = Picture(model, (80, 24))
+        drawing = small.drawing
         assert (len(drawing.lines), drawing.overflow, "▍" in drawing.plain()) == (24, False, True), drawing.plain()
+        if story.startswith(FOUR_PROTOCOLS):
+            assert list(small.arrows_without_their_words()) == [], drawing.plain()

@@ -18,16 +18,16 @@ def with_named_client(scene: Scene, own_steps: Sequence[WorldStep], steps: Seque
 
     The clients are A, B and so on, in the order in which their sessions first appear among the run's `steps`.
     """
-    sessions = set(_sessions_in(own_steps))
+    sessions = set(sessions_in(own_steps))
     has_arrow = any(CLIENT in (arrow.sender, arrow.to) for arrow in scene.arrows)
     if len(sessions) != 1 or not has_arrow:
         return scene
-    letters = dict(zip(dict.fromkeys(_sessions_in(steps)), ascii_uppercase, strict=False))
+    letters = dict(zip(dict.fromkeys(sessions_in(steps)), ascii_uppercase, strict=False))
     card = Card(CLIENT, tr("client"), Chip(letters.get(sessions.pop(), "")), is_client=True)
     return replace(scene, cards=(card, *(other for other in scene.cards if other.name != CLIENT)))
 
 
-def _sessions_in(steps: Sequence[WorldStep]) -> Iterator[object]:
+def sessions_in(steps: Sequence[WorldStep]) -> Iterator[object]:
     """The attribute `session` of each request from the outside world, and of each answer to it."""
     for step in steps:
         messages = [step.choice.request] if isinstance(step.choice, Submit) else []

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.board.scenes import links_in_words
 from consensus_lab.board.slide import failure_beside
-from consensus_lab.board.stills.events import ARRIVES, Reading, StillEvent, events_of
+from consensus_lab.board.stills.events import ARRIVES, Reading, StillEvent, callers_in, events_of, plain_line
 from consensus_lab.board.stills.tables import Table, TablePlan, rows_in_words, table_of
 from consensus_lab.board.style import role_of, style_of
 from consensus_lab.board.variants import variant_of
@@ -79,6 +79,8 @@ class Still(NamedTuple):
     tables: Mapping[int, Table] = {}  # by the numbers of their notes
     variant: str = ""  # how the protocol of this run is broken or simplified
     steps: range = range(0)  # the part of the run that it covers
+    nodes: tuple[Address, ...] = ()  # all of the run, in the order of its cast
+    callers: frozenset[Address] = frozenset()  # those that are clients themselves
 
     @property
     def failure(self) -> Tone:
@@ -171,6 +173,8 @@ def matching(pattern: str, events: Sequence[StillEvent]) -> list[int]:
     with_wildcards = re.escape(words).replace(r"\*", ".*").replace(r"\$", "$")
     expression = re.compile(with_wildcards + r"(?!\w)")  # a match must not end within a word
     matches = [index for index, event in enumerate(events) if any(map(expression.match, event.lines))]
+    if not matches:  # A pattern may spell out a message's fields, and thus outlast a change of its label.
+        matches = [index for index, event in enumerate(events) if event.to and expression.match(plain_line(event))]
 
     if parts["first"] is None:
         picked = matches
@@ -290,6 +294,8 @@ def _make_still(run: Performance, plan: StillPlan) -> Still:
         tables=tables,
         variant=translated(run.scenario.variant) or variant_of(run.start.cast),
         steps=step_numbers,
+        nodes=tuple(run.start.cast.addresses),
+        callers=callers_in(run.start.cast),
     )
 
 

@@ -14,7 +14,7 @@ from consensus_lab.board.slide import is_at_stake
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
 from consensus_lab.board.text import without_remark
-from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
+from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected, Send
 from consensus_lab.kernel.display import NOTHING, read_briefly
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
@@ -25,6 +25,7 @@ from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
+from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Fire, Reset, Submit, Wipe, World, WorldStep
 
 Kind = Literal[
@@ -40,7 +41,6 @@ Kind = Literal[
     "down",
     "cut",
     "violation",
-    "departure",
 ]
 Fate = Literal["arrived", "refused", "lost", "flying", "held"]
 ARRIVES = ("arrived", "refused")
@@ -48,7 +48,7 @@ BOXES = ("hollow", "solid")
 """The looks of the chips that a node really holds. A dashed chip is only expected, or not on disk yet."""
 TERM = re.compile(r"(t|term )(?P<number>\d+)")
 ORDER_IN_A_STEP = (
-    "write", "request", "timeout", "back up", "fault", "value", "decision", "departure", "end of span",
+    "write", "request", "timeout", "back up", "fault", "value", "decision", "end of span",
     "down", "span", "answer", "message", "cut", "violation",
 )  # fmt: skip
 """The order of the events of one step. A step is atomic, so we choose the order that is easiest to follow: a lock is
@@ -60,7 +60,7 @@ class StillEvent(NamedTuple):
 
     A "value" is a change of state that is written on a lane, such as "term 2". A "span" is a state that lasts for a
     while, such as holding a lock. Values, spans, downtimes and cuts last until the next event of their kind, lane and
-    `name`. A "departure" marks where a message has left, if its arrow stands much further down.
+    `name`.
     """
 
     kind: Kind
@@ -145,6 +145,12 @@ def events_of(
     return sorted((event for event in events if event.line), key=rank_of)
 
 
+def callers_in(cast: Cast) -> frozenset[Address]:
+    """The nodes whose requests come from their own program, and not from a client in the outside world."""
+    processes = cast.processes.items()
+    return frozenset(node for node, process in processes if process.role == "client" or isinstance(process, StandIn))
+
+
 def rank_of(event: StillEvent) -> tuple[int, int]:
     """The key by which events are sorted: their step, and then their place in `ORDER_IN_A_STEP`."""
     kind: str = event.kind
@@ -218,6 +224,11 @@ def message_event(sent_step: int, sender: Address, send: Send, ended_step: int, 
     routine = fate == "flying" or is_heartbeat(send.message)
     event = StillEvent("message", sent_step, sender, line, text, routine=routine, value=send.message)
     return event._replace(to=send.to, ended=ended_step, fate=fate)
+
+
+def plain_line(message: StillEvent) -> str:
+    """The line that a message would have if its class chose no label of its own."""
+    return f"{message.lane} -> {message.to} {with_field_names(message.value)}"
 
 
 def events_of_step(step_number: int, before: World, step: WorldStep) -> Iterator[StillEvent]:

@@ -8,17 +8,18 @@ also has the other messages of the round, with these exceptions:
 - A board may list `passing` messages, such as the votes with which ZAB elects a leader. They get an arrow only while
   the board draws them, and are summed up in one line afterward.
 
-An author's plan was made for a small, finished figure. So it chooses only the order of the lanes and their titles.
+`board.drawn` decides which messages are drawn in flight. An author's plan was made for a small, finished figure, so it
+chooses only the titles of the lanes. Their order is that of the cast, which is the same in all stories of a protocol.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Collection, Hashable, Mapping, Sequence
-from statistics import mean
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
+from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.board.scenes.arrows import AND_OTHERS
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.speech import answer_of, token_of
@@ -27,10 +28,9 @@ from consensus_lab.board.stills.compared import compared_numbers
 from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
 from consensus_lab.board.stills.outcomes import is_blocking, with_outcomes
 from consensus_lab.board.stills.rounds import RoundEvents
-from consensus_lab.board.style import role_of
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected
-from consensus_lab.language.sentences import tr
+from consensus_lab.kernel.notation import alike
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
@@ -40,8 +40,6 @@ MOST_ROWS = 7
 """If the messages of a round would take more rows than this, only those of the board are drawn."""
 MOST_ROWS_IN_A_FOLD = 4
 """The same for a round into which an author has folded many steps, because they are of little interest."""
-MOST_ADDED_ROWS = 3
-"""For the messages in flight that the board does not draw."""
 RECENT_ROUNDS = 12
 """How far back we look for the message that has a compared number."""
 MESSAGES = ("message", "request", "answer")
@@ -70,15 +68,21 @@ class GrowingStill:
         self._planned = planned
         self._events_by_round: dict[int, list[StillEvent]] = {}
         self._sections: dict[Hashable, Section] = {}
-        self._stranded_by_round: dict[int, list[StillEvent]] = {}
-        self.lanes = _lanes_in_order(deck.start.cast, list(planned.lanes) if planned else [])
+        self._drawn_by_round: dict[int, list[StillEvent]] = {}
+
+    @property
+    def lanes(self) -> list[Address]:
+        """The nodes from left to right. All clients of the outside world share the first lane, if the run has any."""
+        self.events.catch_up()
+        clients = [CLIENT] if self.events.has_outside_clients else []
+        return list(dict.fromkeys([*clients, *self.deck.start.cast.addresses]))
 
     def is_of(self, deck: Deck, follows_script: bool, details: bool) -> bool:
         """Whether it was made with these arguments."""
         return deck is self.deck and (follows_script, details) == (self._follows_script, self.details)
 
     def titles(self, at: int) -> list[Mapping[Address, str]]:
-        """The words below the names of the nodes: the author's, as far as there are any, and then the roles.
+        """The words that say what the nodes are: first with the author's titles, and then only with the roles.
 
         A title such as "new leader" need not be true before the plan's first event, or once a viewer leaves the script.
         Then it stays only while the board says the same.
@@ -88,23 +92,22 @@ class GrowingStill:
             # A lane that stands in for others has a title such as "one of three acceptors".
             planned = self._planned.lanes
             incomplete = {role for node, role in roles.items() if node not in planned}
-            return [{node: title for node, title in planned.items() if roles[node] not in incomplete}, roles]
+            return [roles | {node: title for node, title in planned.items() if roles[node] not in incomplete}, roles]
         badges = self.deck.scene(at).board.badges
         planned = self._planned.lanes if self._planned else {}
-        return [{node: title for node, title in planned.items() if title == badges.get(node, Chip()).text}, roles]
+        still_true = {node: title for node, title in planned.items() if title == badges.get(node, Chip()).text}
+        return [roles | still_true, roles]
 
     def section(self, at: int, current: int) -> Section:
         """What the round `at` adds to the diagram, while the viewer is at the round `current`."""
         self.events.catch_up()
         crashes = self.events.crashes_in(at, current)
         crashed = {node for _, node in crashes}
-        stranded = [event for event in self._stranded(current) if self.events.round_of[event.step] == at]
-        key = (at, at == current, crashes, tuple(event.serial for event in stranded))
+        key = (at, at == current, crashes)
         if key not in self._sections:
             section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
             events = [event for event in section.events if not is_blocking(event)]  # see `blocked_below`
-            departures = self._departures(at, crashes, stranded)
-            section = section._replace(events=sorted([*events, *departures], key=rank_of))
+            section = section._replace(events=sorted(events, key=rank_of))
             if at == current:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
@@ -116,7 +119,7 @@ class GrowingStill:
         """The marks "blocked" that stand below all arrows of the round `at`, while the viewer is at `current`.
 
         A node is blocked by the vote that it has sent, so its mark must not stand above that vote. It moves down past
-        the rounds that only lose old messages. If the vote is still not drawn by then, another mark names it.
+        the rounds that only lose old messages.
         """
         if at < current and self._only_loses(at + 1, current):
             return []
@@ -125,18 +128,9 @@ class GrowingStill:
             marks += filter(is_blocking, self._all_events(earlier))
             if not self._only_loses(earlier, current):
                 break
-        if not marks:
-            return []
         # These marks share a row, below all else that has happened by the end of the round.
         end = self.deck.cursor_of(at)
-        blocked = {mark.lane: mark._replace(step=end) for mark in marks}
-        drawn = {_route_of(event) for event in self.in_flight(at)} if at == current else set()
-        marked = {event.serial for event in self._stranded(current)}
-        flying = [event for event in self.events.in_flight(at) if event.serial not in marked]
-        sent = [self._worded(event, at) for event in flying if event.lane in blocked]
-        undrawn = [event for event in sent if not event.routine and _route_of(event) not in drawn]
-        reminders = dict.fromkeys((event.lane, tr("has sent {message}", message=event.text)) for event in undrawn)
-        return [*(StillEvent("value", end, lane, text, text) for lane, text in reminders), *blocked.values()]
+        return list({mark.lane: mark._replace(step=end) for mark in marks}.values())
 
     def _only_loses(self, at: int, current: int) -> bool:
         """Whether a round draws nothing but the loss of messages that were sent before it."""
@@ -144,45 +138,17 @@ class GrowingStill:
         round_of = self.events.round_of
         return bool(events) and all(event.fate == "lost" and round_of[event.step] < at for event in events)
 
-    def _stranded(self, at: int) -> list[StillEvent]:
-        """The messages that are on their way to a crashed node after a round, and have no arrow."""
-        if at not in self._stranded_by_round:
-            machines = self.deck.world(at).machines
-            down = {node for node, machine in machines.items() if not machine.up}
-            flying = self.events.in_flight(at) if down and not self.events.is_recording else []
-            waiting = [event for event in flying if event.to in down]
-            drawn = {event.serial for event in self.in_flight(at)} if waiting else set()
-            self._stranded_by_round[at] = [event for event in waiting if event.serial not in drawn]
-        return self._stranded_by_round[at]
-
-    def _departures(
-        self, at: int, crashes: Sequence[tuple[int, Address]], stranded: Sequence[StillEvent]
-    ) -> list[StillEvent]:
-        """Marks for the messages of a round that outlive their sender or their receiver.
-
-        A node must not seem to send while it is down, or to be silent because its receiver is down.
-        """
-        flying = list(stranded)
-        for crash_round, node in crashes:
-            flying += [event for event in self.events.in_flight(crash_round) if event.lane == node]
-        marks: dict[tuple[Address, str], StillEvent] = {}  # one for all copies of a broadcast
-        for event in flying:
-            if self.events.round_of[event.step] == at and not event.routine and not self._passing([event], at):
-                text = tr("sends {message}", message=self._worded(event, at).text)
-                marks[event.lane, text] = StillEvent("departure", event.step, event.lane, text, text)
-        return list(marks.values())
-
     def _without_events(self, at: int, is_current: bool) -> Section:
         """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""
         if not is_current and self._passing(self._all_events(at), at) and self.deck.rounds[at].opener != "fold":
             return Section([])
-        if is_current and self.news_in_flight(at):
+        if is_current and any(self.events.round_of[event.step] == at for event in self.in_flight(at)):
             return Section([])
         headline = self.deck.headline(at)
         return Section([], headline, topic=headline)
 
     def _with_compared_numbers(self, section: Section, at: int) -> Section:
-        drawn = [*section.events, *self.news_in_flight(at)]
+        drawn = [*section.events, *self.in_flight(at)]
         recent_rounds = range(at, max(at - RECENT_ROUNDS, 0), -1)
         others = [event for round_ in recent_rounds for event in self._all_events(round_) if event.to]
         above = self.section(at - 1, current=at).events if at > 0 else []
@@ -190,39 +156,29 @@ class GrowingStill:
         return section._replace(events=sorted([*section.events, *added], key=rank_of))
 
     def in_flight(self, at: int) -> list[StillEvent]:
-        """The messages to draw in flight after a round. Nothing about them tells how they will end.
+        """The messages in flight that the class has seen by the end of a round. Nothing tells how they will end."""
+        if at in self._drawn_by_round:
+            return self._drawn_by_round[at]
+        drawn = drawn_in_flight(self.deck, at)
 
-        These are the ones that the board draws. We add those that this round has just sent if they are few, because a
-        node that has voted must not seem to be silent. But only the board knows which ones would give away the answer
-        to a question, and which ones real servers have lost.
-        """
+        def is_drawn(event: StillEvent) -> bool:
+            return any(each.link == (event.lane, event.to) and alike(each.message, event.value) for each in drawn)
+
         self.events.catch_up()
-        flying = [self._worded(event, at) for event in self.events.in_flight(at)]
-        drawn = self._on_the_board(flying, at)
-        if self.events.is_recording:
-            return drawn
-        just_sent = [event for event in flying if self.events.round_of[event.step] == at and not event.routine]
-        passing = self._passing(just_sent, at)
-        routes = {_route_of(event) for event in drawn}
-        others = {_route_of(event): event for event in just_sent if event not in passing}
-        lingering = self.deck.scene(at).board.lingering
-        added = [event for route, event in others.items() if route not in routes]
-        added = [event for event in added if type(event.value).__name__ not in lingering]
-        if self.deck.slide(at).question:  # A message to a node that is down cannot be the answer.
-            added = [event for event in added if event.to not in self.deck.world(at).processes]
-        if folding.rows_for(added) > MOST_ADDED_ROWS:
-            return drawn
-        return [event for event in flying if event in drawn or event in added]
+        events = self._once_each(list(filter(is_drawn, self.events.in_flight(at))), at) if drawn else []
+        if not self.events.is_recording:  # A partition of real servers changes the picture of the present round.
+            self._drawn_by_round[at] = events
+        return events
 
-    def news_in_flight(self, at: int) -> list[StillEvent]:
-        """The messages that a round has sent, and that the board draws in flight. They count as part of that round."""
-        return [event for event in self._on_the_board(self.in_flight(at), at) if self.events.round_of[event.step] == at]
+    def undrawn_in_flight(self, at: int) -> list[StillEvent]:
+        """The other messages in flight, which only the details list."""
+        drawn = {_route_of(event) for event in self.in_flight(at)}
+        return [event for event in self._once_each(self.events.in_flight(at), at) if _route_of(event) not in drawn]
 
-    def others_in_flight(self, at: int) -> list[StillEvent]:
-        """The other messages in flight, which only the details draw. One arrow stands for all copies of a message."""
-        shown = {_route_of(event) for event in self.in_flight(at)}
-        flying = [self._worded(event, at) for event in self.events.in_flight(at)]
-        return list({_route_of(event): event for event in flying if _route_of(event) not in shown}.values())
+    def _once_each(self, flying: Sequence[StillEvent], at: int) -> list[StillEvent]:
+        """One arrow stands for all copies of a message that wait on one link."""
+        worded = [self._worded(event, at) for event in flying]
+        return list({_route_of(event): event for event in worded}.values())
 
     def _all_events(self, at: int) -> list[StillEvent]:
         """The events of a round, in which the board's outcomes replace the decisions of their nodes."""
@@ -335,7 +291,7 @@ class GrowingStill:
                 continue
             with_its_label = [event for event in fitting if event.text == arrow.label.removesuffix(AND_OTHERS)]
             in_order = sorted(with_its_label or fitting, key=lambda event: event.ended)
-            chosen += in_order[:1] if arrow.is_earlier else in_order[-1:]
+            chosen += in_order[-1:]
         return [event for event in events if event in chosen]
 
 
@@ -350,20 +306,4 @@ def _is_drawn_as(event: StillEvent, arrow: Arrow, cast: Cast) -> bool:
     sender = CLIENT if event.kind == "request" else event.lane
     to = {"request": event.lane, "answer": CLIENT}.get(event.kind, event.to)
     has_ends = arrow.sender in (sender, cast.group_of(sender)) and arrow.to in (to, cast.group_of(to))
-    return has_ends and (event.fate == arrow.fate or {event.fate, arrow.fate} == {"flying", "held"})
-
-
-def _lanes_in_order(cast: Cast, planned: Sequence[Address]) -> list[Address]:
-    """All nodes, in the author's order. If the plan lacks a node, all nodes of that role stand together."""
-
-    def kind_of(node: Address) -> tuple[str, Address]:
-        return role_of(cast.processes[node]), cast.group_of(node) if cast.group_of(node) != node else ""
-
-    def place_of(node: Address) -> tuple[float, bool]:
-        alike = [other for other in cast.addresses if kind_of(other) == kind_of(node)]
-        places = [planned.index(other) for other in alike if other in planned]
-        if len(places) == len(alike):
-            return planned.index(node), True
-        return mean(places) if places else len(planned), False
-
-    return sorted(cast.addresses, key=place_of)
+    return has_ends and event.fate == arrow.fate

@@ -265,7 +265,9 @@ def _deletions(deck: Deck, at: int, scene: Scene) -> Iterator[StillEvent]:
                 places += [old for old, box in earlier.items() if old[0] == row and box.text == chip.text]
             step = _first_step(deck, at, partial(lacks, places, chip.text))
             step = _own_step(deck, at, row, earliest=step)
-            gone.setdefault((row or _holder_of_tree(deck, scene, step), step), []).append(chip.text)
+            texts = gone.setdefault((row or _holder_of_tree(deck, scene, step), step), [])
+            if not (chip.joins and chip.text in texts):  # One box may span several cells.
+                texts.append(chip.text)
     for (lane, step), texts in gone.items():
         yield _mark(step, lane, Chip(tr("✗ {entries} deleted", entries=_listed(texts)), "red", "gone"))
 

@@ -48,7 +48,8 @@ def _phase_of_board(deck: Deck, at: int) -> str:
 
 def _count_phases(deck: Deck, at: int, events: Sequence[StillEvent]) -> Counter[str]:
     """How many of these messages belong to each phase."""
-    return Counter(filter(None, (_phase_of_message(deck, at, event) for event in events if event.to)))
+    messages = [event for event in events if event.kind == "message"]
+    return Counter(filter(None, (_phase_of_message(deck, at, message) for message in messages)))
 
 
 def _commonest(counts: Counter[str]) -> str:

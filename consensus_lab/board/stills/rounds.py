@@ -8,14 +8,17 @@ from __future__ import annotations
 from bisect import bisect_left
 from collections.abc import Iterator
 from dataclasses import is_dataclass
+from string import ascii_uppercase
 
 from consensus_lab.board.branch_rounds import LONGEST
 from consensus_lab.board.deck import Deck, shows_real_servers
+from consensus_lab.board.scenes.clients import sessions_in
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
 from consensus_lab.board.stills.events import (
     Fate,
     StillEvent,
+    callers_in,
     events_of_step,
     message_event,
     messages_that_never_left,
@@ -29,7 +32,7 @@ from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import QUIET, Chip, tone_of
-from consensus_lab.sim import Deliver, Drop, World
+from consensus_lab.sim import Deliver, Drop, Submit, World, WorldStep
 from consensus_lab.sim.moves import Recorded
 from consensus_lab.sim.network import Envelope
 
@@ -46,6 +49,9 @@ class RoundEvents:
         self._crashes: list[tuple[int, Address]] = []  # each with its round
         self.is_recording = shows_real_servers(deck.start)
         self._phase = style_of(deck.start.cast).phase
+        self.callers = callers_in(deck.start.cast)
+        self.has_outside_clients = any(node not in self.callers for node, _ in deck.start.cast.requests)
+        self._sessions: list[object] = []  # in the order in which they appear, as long as there are letters for them
         self._last_read = 0
         self.catch_up()
 
@@ -56,10 +62,27 @@ class RoundEvents:
             for index in deck.rounds[at].numbers:
                 self.round_of[index + 1] = at
                 step = deck.steps[index]
+                self._note_clients(step)
                 if step.choice.fault:
                     crashed = self.world_after(index).processes.keys() - step.world.processes.keys()
                     self._crashes += [(at, node) for node in sorted(crashed)]
         self._last_read = deck.last
+
+    def _note_clients(self, step: WorldStep) -> None:
+        served = [answer.sender for answer in step.world.answers[-1:]]
+        if isinstance(step.choice, Submit):
+            served.append(step.choice.to)
+        if not self.callers.issuperset(served):
+            self.has_outside_clients = True
+        for session in sessions_in([step]) if len(self._sessions) < len(ascii_uppercase) else ():
+            if session not in self._sessions:
+                self._sessions.append(session)
+
+    def letter_of_client(self, message: object) -> str:
+        """The letter by which the board knows the client of a request or an answer. Empty if the run has only one."""
+        session = getattr(message, "session", None)
+        letters = zip(self._sessions, ascii_uppercase, strict=False) if len(self._sessions) > 1 else ()
+        return next((letter for known, letter in letters if known == session), "")
 
     def crashes_in(self, first: int, last: int) -> tuple[tuple[int, Address], ...]:
         """The round and the node of each crash in the rounds from `first` to `last`."""
@@ -122,7 +145,7 @@ class RoundEvents:
                 sides = " | ".join(" ".join(side) for side in split_of(cast.addresses, event.cuts))
                 yield event._replace(text=text_of_cuts(event.cuts, cast.addresses) + (f": {sides}" if sides else ""))
             elif event.kind == "timeout" and is_users_class(type(event.value)):
-                yield event._replace(text=with_field_names(event.value))
+                yield event._replace(text=tr("the timer {timer} runs out", timer=with_field_names(event.value)))
             elif event.kind == "decision" and event.lane not in cast.clients:  # A client only gets a result.
                 earlier = before.decisions[-RECENT_DECISIONS:]
                 decision = _as_decision(event)

@@ -2,28 +2,54 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from consensus_lab.board.stills import Still
+from consensus_lab.board.stills.event_rows import is_crash, rows_of, with_client_lane
+from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.stills.tables import Table, box_text, words_beside
 from consensus_lab.board.terminal.canvas import Canvas, Line, Span
-from consensus_lab.board.terminal.sequence import USUAL, Lanes, strokes_of
+from consensus_lab.board.terminal.lanes import Lanes, Statuses
+from consensus_lab.board.terminal.row_words import Row
 from consensus_lab.board.text import shortened, width_of, wrapped
+from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
 
 
 def still_lines(still: Still, width: int) -> tuple[list[Line], list[Line]]:
     """The heads of the lanes; and the diagram with its notes."""
-    lanes = Lanes(list(still.lanes), 0, width)
+    events = with_client_lane(_without_ends_by_crash(still.events), still.callers)
+    clients = [CLIENT] if any(CLIENT in (event.lane, event.to) for event in events) else []
+    lanes = Lanes([*clients, *(node for node in still.nodes if node in still.lanes)], 0, width)
     head = Canvas(width)
-    for node, x in lanes.xs.items():
-        text = f"{node} {still.lanes[node]}".strip()
-        if width_of(text) >= lanes.pitch:
-            text = shortened(node, lanes.pitch - 1)
-        head.put(x - width_of(text) // 2, 0, text, bold=True)
+    lanes.draw_heads(head, statuses={}, leaders={})
+    lanes.draw_titles(head, still.lanes)
     canvas = Canvas(width)
     canvas.failure = still.failure
-    lanes.draw(canvas, lanes.rows_of(strokes_of(still.events)), statuses={}, pen=USUAL)
+    statuses: Statuses = {}
+    rows = rows_of(events)
+    for place, row in enumerate(rows):
+        date = tr("sent earlier") if _is_late(row, rows[:place]) else ""
+        lanes.add_row(canvas, Row(row, date=date), statuses)
     below = [*wrapped(still.variant, width), *_note_lines(still, width)]
     return head.lines(), [*canvas.lines(), *([Span(line)] for line in below)]
+
+
+def _without_ends_by_crash(events: Sequence[StillEvent]) -> list[StillEvent]:
+    """Beside a crash, "no longer master" would read as if the node had resigned."""
+    crashes = {(event.step, event.lane) for event in events if is_crash(event)}
+    silent_ends = [event for event in events if event.kind == "span" and not (event.text or event.note)]
+    return [event for event in events if not (event in silent_ends and (event.step, event.lane) in crashes)]
+
+
+def _is_late(row: Sequence[StillEvent], rows_above: Sequence[Sequence[StillEvent]]) -> bool:
+    """Whether a row's messages have left before another message reached their sender, whose arrow stands above."""
+    for other in rows_above:
+        messages = [each for each in other if each.kind == "message"]
+        arrivals = [each for each in messages if each.to == row[0].lane and each.fate in ARRIVES]
+        if arrivals and min(each.ended for each in arrivals) > max(message.step for message in row):
+            return True
+    return False
 
 
 def _note_lines(still: Still, width: int) -> list[str]:

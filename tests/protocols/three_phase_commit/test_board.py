@@ -65,7 +65,7 @@ def test_the_strip_goes_through_the_three_phases_in_order():
 
 def test_a_backup_keeps_the_name_of_its_bank():
     board = scenes("backup-crashes")[8].board
-    assert board.badges["p1"].text == "new leader"
+    assert board.badges["p1"].text == "backup"
     assert [fact.text for fact in board.standings["p1"].facts] == ["Ann's bank"]
 
 
@@ -82,14 +82,14 @@ def test_a_backup_keeps_the_name_of_its_bank():
 )
 def test_only_a_running_elected_backup_with_followers_stays_marked_after_deciding(story, backups):
     cards = scenes(story)[-1].cards
-    marked = {card.name for card in cards if card.badge.text == "new leader"}
+    marked = {card.name for card in cards if card.badge.text == "backup"}
     assert marked == backups
 
 
 @pytest.mark.parametrize(("story", "at"), [("all-crash", 9), ("all-crash", 12), ("quorum-blocks", 11)])
 def test_a_crash_ends_the_role_of_a_backup(story, at):
     (card,) = (card for card in scenes(story)[at].cards if card.name == "p2")
-    assert "new leader" not in [chip.text for chip in (card.badge, *card.standing.facts)]
+    assert "backup" not in [chip.text for chip in (card.badge, *card.standing.facts)]
 
 
 def test_a_restarted_coordinator_does_not_claim_the_decision():

@@ -151,7 +151,7 @@ def _with_roles(view: View, basic_board: Board) -> Board:
     """Add the words beside each node that two-phase commit does not have."""
     badges = dict(basic_board.badges)
     standings = dict(basic_board.standings)
-    role = tr("tries to lead") if _count_backups(view) > 1 else tr("new leader")
+    role = tr("tries to lead") if _count_backups(view) > 1 else tr("backup")
     for node, process in remembered(view).items():
         if isinstance(process, Coordinator):
             standings[node] = _standing_of_coordinator(view, node, standings[node])

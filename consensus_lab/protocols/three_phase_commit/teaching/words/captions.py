@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, fact
 from consensus_lab.protocols.three_phase_commit import messages as m
+from consensus_lab.protocols.three_phase_commit.teaching.words.messages import (
+    state_in_words,
+)
 from consensus_lab.protocols.two_phase_commit.teaching.words import (
     captions as two_phase,
 )
@@ -92,11 +94,7 @@ def _describe_message(step: Arrival) -> Iterator[Fact]:
         case m.PreAbort():
             yield from _describe_preabort(step)
         case m.StateReport(state=state):
-            words = {
-                m.State.PRECOMMIT: tr("precommit"),
-                m.State.PREABORT: tr("preabort"),
-            }
-            word = words.get(state, tr("in doubt"))
+            word = state_in_words(state)
             yield step.fact(
                 '{senders} {senders:reports|report} "{state}" to {who}.', state=word
             )

@@ -105,7 +105,18 @@ def _report_speech(report: m.StateReport) -> str:
     return tr("I voted yes, and I know nothing more.")
 
 
-shown(m.StateReport, token=_report_token, speech=_report_speech)
+def state_in_words(state: m.State) -> str:
+    """What captions and diagrams call the state that a participant reports."""
+    words = {m.State.PRECOMMIT: tr("precommit"), m.State.PREABORT: tr("preabort")}
+    return words.get(state, tr("in doubt"))
+
+
+shown(
+    m.StateReport,
+    on_arrow=lambda report: f"StateReport {report.tx} {state_in_words(report.state)}",
+    token=_report_token,
+    speech=_report_speech,
+)
 
 shown(m.VotesOverdue, on_clock=lambda *_: tr("the wait for votes"))
 shown(m.AcksOverdue, on_clock=lambda *_: tr("the wait for acknowledgments"))
