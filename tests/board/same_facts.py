@@ -224,7 +224,9 @@ class Picture:
     def _missing_outcomes(self):
         text = "\n".join("".join(row) for row in self.current)
         for outcome in self._outcomes_on_the_board():
-            if outcome.removeprefix("✗ ") not in text and not re.search(r"[■□].* … ", text):  # A long list names only its ends.
+            if outcome.removeprefix("✗ ") not in text and not re.search(
+                r"[■□].* … ", text
+            ):  # A long list names only its ends.
                 yield f"outcome: {outcome}"
 
     def _outcomes_on_the_board(self):

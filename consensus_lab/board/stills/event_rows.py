@@ -31,7 +31,7 @@ def with_client_lane(events: Iterable[StillEvent], callers: Collection[Address])
 
 
 def rows_of(events: Sequence[StillEvent], *, in_any_order: bool = False) -> list[list[StillEvent]]:
-    """The rows for these events, from the top down. With `in_any_order`, equal events always share a row."""
+    """The rows for these events, from the top down. With `in_any_order`, equal messages always share a row."""
     faults = [event for event in events if event.kind in FAULTS and event.on]
     rows: list[list[StillEvent]] = []
     for event in sorted(events, key=lambda event: _moment_of(event, faults)):
@@ -76,7 +76,7 @@ def _row_to_join(event: StillEvent, rows: Sequence[list[StillEvent]], in_any_ord
     for row in reversed(rows):
         if _can_join(event, row):
             return row
-        if not in_any_order and any(_must_stay_below(event, other) for other in row):
+        if not (in_any_order and event.to) and any(_must_stay_below(event, other) for other in row):
             break
     return None
 

@@ -31,6 +31,7 @@ from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected
 from consensus_lab.kernel.notation import alike
+from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
@@ -119,7 +120,7 @@ class GrowingStill:
         """The marks "blocked" that stand below all arrows of the round `at`, while the viewer is at `current`.
 
         A node is blocked by the vote that it has sent, so its mark must not stand above that vote. It moves down past
-        the rounds that only lose old messages.
+        the rounds that only lose old messages. If the vote's arrow stands further down, another mark names it.
         """
         if at < current and self._only_loses(at + 1, current):
             return []
@@ -130,7 +131,10 @@ class GrowingStill:
                 break
         # These marks share a row, below all else that has happened by the end of the round.
         end = self.deck.cursor_of(at)
-        return list({mark.lane: mark._replace(step=end) for mark in marks}.values())
+        blocked = {mark.lane: mark._replace(step=end) for mark in marks}
+        votes = [event for event in self.in_flight(at) if event.lane in blocked] if blocked and at < current else []
+        reminders = dict.fromkeys((vote.lane, tr("sent {message}", message=vote.text)) for vote in votes)
+        return [*(StillEvent("value", end, lane, text, text) for lane, text in reminders), *blocked.values()]
 
     def _only_loses(self, at: int, current: int) -> bool:
         """Whether a round draws nothing but the loss of messages that were sent before it."""

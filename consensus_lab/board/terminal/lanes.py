@@ -21,7 +21,7 @@ from consensus_lab.language.sentences import tr
 WORD_COLUMNS = 42
 """The lanes spread only while the words keep this many columns, and half of the window."""
 FEWEST_WORD_COLUMNS = 20
-"""If even the closest lanes leave less than this, the words of each row stand below it."""
+"""If even the closest lanes leave less than this, the words of each row stand above it."""
 PITCHES = range(13, 2, -1)
 """The distances between two lanes, from the best to the closest. Long names need more."""
 GAP = 2
@@ -48,13 +48,13 @@ class Lanes:
             self.words_left = places[-1] + max(min(pitch, 5), (widths[-1] + 1) // 2 + GAP)
             if right - self.words_left >= max(WORD_COLUMNS, right // 2):
                 break
-        self._has_words_below = right - self.words_left < FEWEST_WORD_COLUMNS
-        if self._has_words_below:
+        self._has_words_above = right - self.words_left < FEWEST_WORD_COLUMNS
+        if self._has_words_above:
             pitch = max((right - left) // len(widths), 1)
             places = [left + pitch // 2 + pitch * place for place in range(len(widths))]
             self._names = {node: shortened(name, max(pitch - 1, min(pitch, 2))) for node, name in self._names.items()}
             self.words_left = left
-        self._lanes_right = right if self._has_words_below else self.words_left
+        self._lanes_right = right if self._has_words_above else self.words_left
         self.xs = dict(zip(self._names, places, strict=True))
 
     def draw_heads(self, canvas: Canvas, statuses: Statuses, leaders: Mapping[Address, str]) -> None:
@@ -81,7 +81,7 @@ class Lanes:
 
     def draw_titles(self, canvas: Canvas, *choices: Mapping[Address, str]) -> None:
         """Say above the words what the nodes are, so that no title widens a lane. The first choice that fits counts."""
-        if self._has_words_below:
+        if self._has_words_above:
             return
         for titles in choices:
             nodes_by_title: dict[str, list[Address]] = {}
@@ -111,6 +111,11 @@ class Lanes:
 
     def add_row(self, canvas: Canvas, row: Row, statuses: Statuses) -> None:
         """Add a row at the bottom of a canvas. `statuses` is updated if a node stops or goes on in this row."""
+        lines = self._words_of(row, statuses)
+        if self._has_words_above:
+            for line in lines:
+                canvas.write(self.left, len(canvas.rows), *line)
+            lines = []
         y = self.add_empty_line(canvas, statuses)
         if row.events[0].to:
             self._draw_arrows(canvas, y, row)
@@ -121,19 +126,18 @@ class Lanes:
                 statuses[event.lane] = "down" if is_crash(event) else "paused"
             elif event.kind == "down":
                 statuses.pop(event.lane, None)
+        for number, line in enumerate(lines):
+            canvas.write(self.words_left, self.add_empty_line(canvas, statuses) if number else y, *line)
 
+    def _words_of(self, row: Row, statuses: Statuses) -> list[list[Span]]:
+        """The lines of the fullest wording that fits into one, if there is such a wording."""
         room = self.right - self.words_left
         crashed = [node for node, status in statuses.items() if status == "down"]
         wordings = wordings_of(row, list(self.xs), crashed)
         fitting = (phrases for phrases in wordings if length_of(phrases) + GAP * (len(phrases) - 1) <= room)
         # Words that need a second line anyway have room for everything, except in a tiny window.
-        phrases = next(fitting, wordings[-1] if self._has_words_below else wordings[0])
-        for number, line in enumerate(_in_lines(phrases, room, GAP, indent=GAP)):
-            if self._has_words_below:
-                y = len(canvas.rows)
-            elif number:
-                y = self.add_empty_line(canvas, statuses)
-            canvas.write(self.words_left, y, *line)
+        phrases = next(fitting, wordings[-1] if self._has_words_above else wordings[0])
+        return _in_lines(phrases, room, GAP, indent=GAP)
 
     def _draw_arrows(self, canvas: Canvas, y: int, row: Row) -> None:
         """One line from each sender to each receiver."""
