@@ -7,7 +7,7 @@ the round on in which one of these things happens:
 - The board draws it on its way.
 - The class sees the same message on its way to another node, or arriving there. A broadcast has all of its recipients.
 - The caption names it and its sender, unless a question follows, which its content might answer. A caption names a
-  message by its class, or in other words if that class says `is_announced`: "Now p1 proposes red."
+  message by its class, or by the verb that is that class's `announced_by`: "Now p1 proposes red."
 - The board shows its sender as blocked, which a node can only be after it has sent its vote.
 """
 
@@ -141,7 +141,8 @@ def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
     words -= {type(choice.message).__name__ for choice in _ends(deck, at)}
     for envelope in _in_flight(deck, at):
         kind = type(envelope.message)
-        is_announced = not authors_sentence and getattr(kind, "is_announced", False) is True
+        verb = getattr(kind, "announced_by", None)
+        is_announced = isinstance(verb, str) and (not authors_sentence or verb in authors_sentence)
         is_named = (is_announced or kind.__name__ in words) and named_in(caption, [envelope.sender])
         if is_named and not _was_sent_before(deck, at, envelope):
             yield envelope

@@ -20,7 +20,7 @@ from consensus_lab.presentation.picture import Chip
 
 WORDS = (
     "on_arrow", "name_on_arrow", "on_clock", "on_lane", "token", "token_on_line", "speech", "is_always_drawn",
-    "is_announced",
+    "announced_by",
 )  # fmt: skip
 """The attributes of `Looks` that only pictures need, so that they can be loaded on first use."""
 
@@ -72,7 +72,7 @@ class Looks(TypedDict, total=False):
     on_lane: Callable[[Any], str]  # what a sequence diagram says of a node that decides or stores it: "applies 1.2"
     heartbeat: bool | property  # it is routine, so that many rounds of such messages can be shown as one
     is_always_drawn: bool | property  # it gets an arrow even if the protocol gives it no round of its own
-    is_announced: bool  # the caption of the round that sends it says so, and thus the class knows that it is in flight
+    announced_by: str  # the English verb with which captions always say that it is sent, such as "proposes"
     for_one_slot: bool  # it is about one `slot` of a log, so its arrow must not hide those for other slots
     token: Callable[[Any], Chip]  # what travels along its line: a sign such as "?" or "✓", or the value that it carries
     token_on_line: Callable[[Any], Chip]  # the same, for a class that has a field called `token`

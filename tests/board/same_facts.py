@@ -169,8 +169,9 @@ class Picture:
                 if event.kind == "down" and not event.name:
                     down = down | {event.lane} if event.on else down - {event.lane}
             senders = {event.lane for event in row.events if event.to and event.fate == "arrived"}
-            is_dated = any(date in words for date in (tr("sent before the crash"), tr("sent earlier")))
-            if senders and senders <= down and not is_dated:
+            dates = [tr("sent before the crash"), tr("sent earlier")]
+            dates += [tr("{who} sent it before the crash", who=""), tr("{who} sent it earlier", who="")]
+            if senders & down and not any(date in words for date in dates):
                 yield f"crash: {words}"
 
     def _wrong_phases(self):

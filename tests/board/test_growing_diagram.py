@@ -154,7 +154,7 @@ def test_a_participant_is_blocked_below_its_vote_whether_that_is_lost_at_once_or
 
 
 def test_an_entry_is_deleted_below_the_snapshot_that_replaces_it():
-    assert re.search(r"heals\nSNAP 2\.1.*\nn3: 1\.1 deleted", rows_of(diagram_of("zab/isolated-leader", at=7)))
+    assert "SNAP 2.1 n2 → n3\nn3: 1.1 deleted" in rows_of(diagram_of("zab/isolated-leader", at=7))
 
 
 def test_a_latecomers_messages_stand_under_their_own_phases():
@@ -256,6 +256,15 @@ def test_a_commit_does_not_seem_to_follow_from_too_few_answers():
 def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
     text = text_of(diagram_of("zab/four-ways", at=1))
     assert re.search(r"vote n5 \(epoch 3.*elects n5.*n4 thinks", text, re.DOTALL)
+
+
+def test_a_node_whose_vote_nobody_has_seen_does_not_seem_silent_when_the_coordinator_crashes():
+    rows = rows_of(diagram_of("three-phase-commit/coordinator-crashes-undecided", at=3))
+    assert rows.endswith("p1 p2: in doubt\ncoordinator crashes")
+
+
+def test_the_line_for_folded_messages_stands_below_the_repair_that_lets_them_through():
+    assert re.search(r"the network heals.*\n.*more messages", text_of(diagram_of("zab/isolated-leader", at=7)))
 
 
 def test_an_arrow_between_groups_reaches_each_of_their_servers_and_the_leaders_are_marked():

@@ -21,7 +21,7 @@ from typing import NamedTuple
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.board.scenes.arrows import AND_OTHERS
-from consensus_lab.board.slide import Arrow
+from consensus_lab.board.slide import Arrow, is_at_stake
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, folding, lanes_with_nouns
 from consensus_lab.board.stills.compared import compared_numbers
@@ -35,7 +35,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
-from consensus_lab.presentation.picture import Chip
+from consensus_lab.presentation.picture import Chip, Grid
 
 MOST_ROWS = 7
 """If the messages of a round would take more rows than this, only those of the board are drawn."""
@@ -108,7 +108,7 @@ class GrowingStill:
         if key not in self._sections:
             section = Section(self._all_events(at)) if self.details else self._selection(at, at == current, crashed)
             events = [event for event in section.events if not is_blocking(event)]  # see `blocked_below`
-            section = section._replace(events=sorted(events, key=rank_of))
+            section = section._replace(events=sorted([*events, *self._left_waiting(at)], key=rank_of))
             if at == current:
                 section = self._with_compared_numbers(section, at)
             if at > 0 and not (section.events or section.summary):
@@ -141,6 +141,22 @@ class GrowingStill:
         events = self.section(at, current).events
         round_of = self.events.round_of
         return bool(events) and all(event.fate == "lost" and round_of[event.step] < at for event in events)
+
+    def _left_waiting(self, at: int) -> list[StillEvent]:
+        """The state of each node whose unseen answer is on its way to a node that crashes, such as "in doubt".
+
+        Without this mark, a node that has voted would seem to have done nothing. One that is blocked has its own.
+        """
+        crashed = {node for _, node in self.events.crashes_in(at, at)}
+        grid = self.deck.scene(at).board.body
+        if not crashed or not isinstance(grid, Grid):
+            return []
+        marks = []
+        for node in dict.fromkeys(event.lane for event in self.undrawn_in_flight(at) if event.to in crashed):
+            state = grid.cells.get((node, grid.blocked_in), Chip())
+            if state.look == "dashed" and not is_at_stake(state) and node in self.deck.world(at).processes:
+                marks.append(StillEvent("value", self.deck.cursor_of(at), node, state.text, state.text))
+        return marks
 
     def _without_events(self, at: int, is_current: bool) -> Section:
         """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""

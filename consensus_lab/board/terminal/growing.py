@@ -7,12 +7,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from itertools import dropwhile
+from itertools import dropwhile, takewhile
 from typing import NamedTuple
 
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import FAILURE, Slide
-from consensus_lab.board.stills.event_rows import rows_of, with_client_lane
+from consensus_lab.board.stills.event_rows import FAULTS, rows_of, with_client_lane
 from consensus_lab.board.stills.events import StillEvent
 from consensus_lab.board.stills.growing import GrowingStill, Section
 from consensus_lab.board.stills.phases import phase_of_summary, phases_of_rows
@@ -196,23 +196,27 @@ class _Painter:
         """The lines of a round. Its summary also stands for the rounds from `first` on."""
         still = self._still
         is_current = at == self._slide.at
-        canvas = self._canvas()
-        for y, text in enumerate(wrapped(self._summary(at, first), self._width - self.lanes.left - 3)):
-            canvas.put(self.lanes.left + 1, y, f"  {text}" if y else f"⋯ {text}", "ink" if is_current else "grey")
-        summary_lines = len(canvas.rows)
-        of_summary = phase_of_summary(still.deck, first, self._section(first).folded) if summary_lines else ""
-        phases = [of_summary] * summary_lines
-        tops = {0}  # the lines in which a row begins
-
         rows = self._rows_of_round(at)
+        summary = wrapped(self._summary(at, first), self._width - self.lanes.left - 3)
+        of_summary = phase_of_summary(still.deck, first, self._section(first).folded) if summary else ""
+        parts: list[tuple[list[StillEvent] | None, str]] = []  # None stands for the summary
+        parts += zip(rows, phases_of_rows(still.deck, at, rows, of_summary), strict=True)
+        parts.insert(_opening_faults(rows, self._section(at).folded) if is_current else 0, (None, of_summary))
+
+        canvas = self._canvas()
         # No step is moved across a fault, so the recorded world before the round's first step will do.
         statuses = _statuses_in(still.events.world_after(min(still.deck.rounds[at].numbers, default=0)))
-        for events, phase in zip(rows, phases_of_rows(still.deck, at, rows, of_summary), strict=True):
+        phases: list[str] = []  # of each line
+        tops = set()  # the lines in which a part begins
+        for events, phase in parts:
             tops.add(len(canvas.rows))
-            self.lanes.add_row(canvas, self._row(events, at, is_current), statuses)
+            if events is None:
+                self._add_summary(canvas, summary, is_current)
+            else:
+                self.lanes.add_row(canvas, self._row(events, at, is_current), statuses)
             phases += [phase] * (len(canvas.rows) - len(phases))
 
-        numbers = {summary_lines: str(at), 0: str(first)}
+        numbers = {len(summary): str(at), 0: str(first)}
         if first == at:
             numbers = {0: str(at)}
         elif not rows and len(f"{first}–{at}") <= self.lanes.left:
@@ -223,6 +227,11 @@ class _Painter:
             if is_current:
                 canvas.put(self._number_columns, y, CURRENT, "blue")
         return [_Line(cells, phases[y], is_current, y not in tops) for y, cells in enumerate(canvas.rows)]
+
+    def _add_summary(self, canvas: Canvas, lines: Sequence[str], is_current: bool) -> None:
+        for number, text in enumerate(lines):
+            line = f"  {text}" if number else f"⋯ {text}"
+            canvas.put(self.lanes.left + 1, len(canvas.rows), line, "ink" if is_current else "grey")
 
     def _summary(self, at: int, first: int) -> str:
         """A sentence with the result of these rounds says more than their topic."""
@@ -270,6 +279,12 @@ class _Painter:
         if further_count:
             lines.append(self.hint(" " + tr("⋯ and {count} more in flight", count=further_count), "grey"))
         return lines
+
+
+def _opening_faults(rows: Sequence[Sequence[StillEvent]], folded: Sequence[StillEvent]) -> int:
+    """How many rows of faults and repairs come before the first of the messages for which a summary stands."""
+    first_step = min((message.ended for message in folded), default=0)
+    return len(list(takewhile(lambda row: row[0].kind in FAULTS and row[0].step < first_step, rows)))
 
 
 def _top_that_shows_the_round(lines: Sequence[_Line], room: int) -> int:

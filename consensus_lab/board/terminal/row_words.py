@@ -46,6 +46,8 @@ class Row(NamedTuple):
         event = self.events[0]
         if event.kind in ("down", "cut") and not event.on:
             return "green"
+        if self.is_pale and event.fate in ("flying", "held"):  # An old message must not distract from the round.
+            return self.plain_tone
         if event.kind != "value" and event.chips and event.chips[0].tone not in ("ink", "grey"):
             return tone_in(event.chips[0])
         return KIND_TONES.get(event.kind, self.plain_tone)
@@ -68,14 +70,25 @@ def wordings_of(row: Row, lanes: Sequence[Address], crashed: Collection[Address]
     route, brief_route = (Span(text, row.plain_tone) for text in _routes(row, lanes))
     fate = Span(row.fate or fate_words().get(event.fate, ""), FATE_TONES.get(event.fate, "grey"), bold=is_news)
     wordings = [[message, route, fate], [message, brief_route, fate]]
-    if all(each.lane in crashed for each in row.events):  # A node must not seem to send while it is down.
-        dates = [Span(tr("sent before the crash"), "grey"), Span(tr("sent earlier"), "grey")]
+    dates = [Span(text, "grey") for text in _dates_of_the_crashed(row, crashed)]
+    if dates:
         wordings[:0] = [[*wording, date] for date in dates for wording in wordings]
     elif row.date:
         wordings.insert(0, [message, route, fate, Span(row.date, "grey")])
     if any(each.lane != each.to for each in row.events):  # or else no arrow shows where it goes
         wordings.append([message, fate])
     return [[phrase for phrase in wording if phrase.text] for wording in wordings]
+
+
+def _dates_of_the_crashed(row: Row, crashed: Collection[Address]) -> list[str]:
+    """A node must not seem to send while it is down. The second text is the shorter one."""
+    senders = {event.lane for event in row.events}
+    who = " ".join(sorted(senders.intersection(crashed)))
+    if not who:
+        return []
+    if senders.issubset(crashed):
+        return [tr("sent before the crash"), tr("sent earlier")]
+    return [tr("{who} sent it before the crash", who=who), tr("{who} sent it earlier", who=who)]
 
 
 def _routes(row: Row, lanes: Sequence[Address]) -> tuple[str, str]:

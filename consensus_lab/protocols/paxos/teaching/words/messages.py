@@ -155,7 +155,7 @@ def _accept_speech(accept: Accept) -> str:
 shown(
     Accept,
     on_arrow=lambda accept: _label(accept, accept.value),
-    is_announced=True,
+    announced_by="proposes",
     token=_accept_token,
     speech=_accept_speech,
 )
