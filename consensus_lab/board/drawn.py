@@ -32,24 +32,27 @@ NOT_ABOUT_SENDING = re.compile(r"\b(writes|will send)\b.*?(\. |$)")
 """The rest of a sentence about a record, which may have the name of a message, or about what is yet to come."""
 
 
-def was_drawn(deck: Deck, at: int, envelope: Envelope) -> bool:
-    """Whether the class has seen this message, which is in flight at the end of the round `at`."""
-    return any(_is_same(envelope, drawn) for drawn in drawn_in_flight(deck, at))
+def was_drawn(deck: Deck, at: int, envelope: Envelope, details: bool = False) -> bool:
+    """Whether the class has seen this message, which is in flight at the end of the round `at`.
+
+    With `details`, the class is looking at the fuller pictures, which draw more of the older messages.
+    """
+    return any(_is_same(envelope, drawn) for drawn in drawn_in_flight(deck, at, details))
 
 
-def drawn_in_flight(deck: Deck, at: int) -> list[Envelope]:
+def drawn_in_flight(deck: Deck, at: int, details: bool = False) -> list[Envelope]:
     """The messages in flight at the end of a round that the class has seen, in the order in which they were sent."""
     if deck.is_burst(at):
         return []
     if shows_real_servers(deck.start):  # A recording does not say what was lost, so only the present picture counts.
-        return _on_the_board(deck, at)
+        return _on_the_board(deck, at, details)
     flight = _in_flight(deck, at)
     unseen = flight
     seen: set[int] = set()
     for earlier in range(at, max(at - REMEMBERED_ROUNDS, 0), -1):
         if not unseen:
             break
-        shown = _shown_in(deck, earlier)
+        shown = _shown_in(deck, earlier, details)
         seen.update(envelope.serial for envelope in unseen if any(_is_same(envelope, other) for other in shown))
         unseen = [each for each in unseen if each.serial not in seen and _was_sent_before(deck, earlier, each)]
     return [envelope for envelope in flight if envelope.serial in seen]
@@ -79,19 +82,19 @@ def _ends(deck: Deck, at: int) -> list[Deliver | Drop]:
     return [choice for choice in choices if isinstance(choice, Deliver | Drop)]
 
 
-def _shown_in(deck: Deck, at: int) -> list[Envelope]:
+def _shown_in(deck: Deck, at: int, details: bool) -> list[Envelope]:
     """The messages in flight that this very round shows."""
-    on_the_board = _on_the_board(deck, at)
+    on_the_board = _on_the_board(deck, at, details)
     copies = _other_copies(deck, at, on_the_board)
     return [*on_the_board, *copies, *_named_in_caption(deck, at), *_of_blocked_nodes(deck, at)]
 
 
-def _on_the_board(deck: Deck, at: int) -> list[Envelope]:
+def _on_the_board(deck: Deck, at: int, details: bool) -> list[Envelope]:
     """The messages for which the board's arrows in flight stand."""
     cast = deck.start.cast
     flight = _in_flight(deck, at)
     drawn: list[Envelope] = []
-    for arrow in deck.scene(at).arrows:
+    for arrow in deck.scene(at, details).arrows:
         if arrow.fate not in ("flying", "held"):
             continue
         fitting = [each for each in flight if _can_stand_for(arrow, each.sender, each.to, each.message, cast)]

@@ -141,7 +141,8 @@ class Picture:
     def _wrong_messages_in_flight(self):
         """The diagram has exactly the messages in flight that a crash of their sender would spare."""
         flight = self.model.world.network.flight
-        drawn = [envelope for envelope in flight if was_drawn(self.model.deck, self.model.at, envelope)]
+        details = self.model.details and not self.model.slide.question
+        drawn = [envelope for envelope in flight if was_drawn(self.model.deck, self.model.at, envelope, details)]
         expected = {(envelope.sender, envelope.to, repr(envelope.message)) for envelope in drawn}
         found = {(event.lane, event.to, repr(event.value)) for _, event in self.events if event.fate in IN_FLIGHT}
         links = {message[:2] for message in found}

@@ -130,6 +130,13 @@ def test_the_current_round_is_bright_and_neither_later_ones_nor_unseen_messages_
     assert "PreCommit T1 coordinator → p1 p2 about to leave" in rows_of(model)
 
 
+def test_the_details_call_in_flight_what_a_crash_would_spare():
+    model = diagram_of("two-phase-commit/one-votes-no", at=3)
+    assert "Yes" not in rows_of(model)
+    model.details = True
+    assert "Yes T1 p1 → coordinator in flight" in rows_of(model)
+
+
 def test_a_broadcast_has_all_of_its_recipients():
     rows = rows_of(diagram_of("paxos/one-proposer", at=4))
     assert re.search(r"Accept 1.p1 red p1 → a1 a2\n.*Accept 1.p1 red p1 → a3 in flight", rows, re.DOTALL)

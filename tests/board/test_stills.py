@@ -206,7 +206,7 @@ def test_words_stay_text_and_only_a_violation_is_red():
 def test_in_text_a_timeout_stays_below_the_crash_that_came_before_it():
     _, body = still_lines(still_of(load_scenario("zookeeper/first-create-wins").perform()), 78)
     lines = ["".join(span.text for span in line) for line in body]
-    crash, timeout = (next(y for y, line in enumerate(lines) if sign in line) for sign in ("crashes", "□"))
+    crash, timeout = (next(y for y, line in enumerate(lines) if sign in line) for sign in ("crashes", "of silence"))
     assert crash < timeout
     assert not any("no longer" in line for line in lines), "the master has crashed, and not resigned"
 

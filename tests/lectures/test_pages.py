@@ -30,9 +30,9 @@ def test_a_card_loses_no_letter_on_its_few_screens(name, language):
 
 
 def flow(*events):
-    still = Still("", dict.fromkeys("abc", ""), events, **dict.fromkeys(Still._fields[3:], ()))
+    still = Still("", dict.fromkeys("abc", ""), events, notes=(), times=(), clock=False, legend=())
     (page,) = pages_of(Segment("flow", 1, "A", still=still), 80, 23)
-    return [" ".join(re.findall(r"[\w✗▶◀]+", line)) for line in page.plain().splitlines()[2:]]
+    return [" ".join(re.findall(r"[\w●✗▶◀→]+", line)) for line in page.plain().splitlines()[2:]]
 
 
 def message(text, sender, to, sent, arrived, fate="arrived"):
@@ -41,9 +41,9 @@ def message(text, sender, to, sent, arrived, fate="arrived"):
 
 def test_a_broadcast_is_one_line_and_a_lost_message_has_no_head():
     asked = message("Ask", "a", "b", 1, 2), message("Ask", "a", "c", 1, 3)
-    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["Ask ▶ ▶", "lost ✗ Yes"]
+    assert flow(*asked, message("Yes", "b", "a", 2, 4, "lost")) == ["● ▶ ▶ Ask a → b c", "✗ ● Yes b → a lost"]
 
 
 def test_a_message_that_is_overtaken_is_not_drawn_as_arriving_first():
     lines = flow(message("Old", "a", "b", 1, 4), message("New", "a", "b", 2, 3))
-    assert lines == ["Old sent", "New ▶", "Old ▶ arrives"]
+    assert lines == ["● ▶ New a → b", "● ▶ Old a → b sent earlier"]

@@ -179,7 +179,9 @@ class GrowingStill:
         """The messages in flight that the class has seen by the end of a round. Nothing tells how they will end."""
         if at in self._drawn_by_round:
             return self._drawn_by_round[at]
-        drawn = drawn_in_flight(self.deck, at)
+        # Before a question, the details could give its answer away.
+        details = self.details and self.deck.cursor_of(at) not in self.deck.telling.polls
+        drawn = drawn_in_flight(self.deck, at, details)
 
         def is_drawn(event: StillEvent) -> bool:
             return any(each.link == (event.lane, event.to) and alike(each.message, event.value) for each in drawn)

@@ -20,7 +20,8 @@ def still_lines(still: Still, width: int) -> tuple[list[Line], list[Line]]:
     """The heads of the lanes; and the diagram with its notes."""
     events = with_client_lane(_without_ends_by_crash(still.events), still.callers)
     clients = [CLIENT] if any(CLIENT in (event.lane, event.to) for event in events) else []
-    lanes = Lanes([*clients, *(node for node in still.nodes if node in still.lanes)], 0, width)
+    in_order = [node for node in still.nodes if node in still.lanes]
+    lanes = Lanes([*clients, *(in_order or still.lanes)], 0, width)
     head = Canvas(width)
     lanes.draw_heads(head, statuses={}, leaders={})
     lanes.draw_titles(head, still.lanes)
@@ -43,11 +44,16 @@ def _without_ends_by_crash(events: Sequence[StillEvent]) -> list[StillEvent]:
 
 
 def _is_late(row: Sequence[StillEvent], rows_above: Sequence[Sequence[StillEvent]]) -> bool:
-    """Whether a row's messages have left before another message reached their sender, whose arrow stands above."""
+    """Whether a row's messages have left before their sender has sent or received one whose arrow stands above."""
+    if row[0].kind != "message":
+        return False
+    sender = row[0].lane
+    sent = max(message.step for message in row)
     for other in rows_above:
         messages = [each for each in other if each.kind == "message"]
-        arrivals = [each for each in messages if each.to == row[0].lane and each.fate in ARRIVES]
-        if arrivals and min(each.ended for each in arrivals) > max(message.step for message in row):
+        steps = [each.ended for each in messages if each.to == sender and each.fate in ARRIVES]
+        steps += [each.step for each in messages if each.lane == sender]
+        if steps and min(steps) > sent:
             return True
     return False
 
