@@ -131,10 +131,22 @@ def test_the_current_round_is_bright_and_neither_later_ones_nor_unseen_messages_
 
 
 def test_the_details_call_in_flight_what_a_crash_would_spare():
-    model = diagram_of("two-phase-commit/one-votes-no", at=3)
-    assert "Yes" not in rows_of(model)
+    model = diagram_of("paxos/value-adopted", at=6)
+    assert "Accepted" not in rows_of(model)
     model.details = True
-    assert "Yes T1 p1 → coordinator in flight" in rows_of(model)
+    assert "Accepted 1.p1 red a1 → l1 in flight" in rows_of(model)
+
+
+@pytest.mark.parametrize("details", [False, True])
+@pytest.mark.parametrize("story", ["paxos/value-adopted", "two-phase-commit/one-votes-no", "zab/new-leader"])
+def test_before_a_question_nothing_is_in_flight_that_the_class_has_not_seen(story, details):
+    model = diagram_of(story)
+    model.details = details
+    asked = [at for at in range(model.deck.last + 1) if model.deck.slide(at).question]
+    assert asked
+    for at in asked:
+        model.show(at)
+        assert [flaw for flaw in Picture(model, (100, 60)).flaws() if flaw.startswith(("in flight", "future"))] == []
 
 
 def test_a_broadcast_has_all_of_its_recipients():
