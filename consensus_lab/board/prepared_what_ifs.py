@@ -18,7 +18,14 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from consensus_lab.board.branch_rounds import CALM
-from consensus_lab.board.branches import crash_as_seen, next_round, with_heartbeats
+from consensus_lab.board.branches import (
+    AHEAD,
+    crash_as_seen,
+    experiment_as_seen,
+    has_settled,
+    next_round,
+    with_heartbeats,
+)
 from consensus_lab.board.deck import Deck
 from consensus_lab.kernel import Address, Links
 from consensus_lab.kernel.context import TimeLimit
@@ -36,8 +43,6 @@ from consensus_lab.sim.reading import BY_AGE, CRASH, ENDPOINTS, OF_ENVELOPE, REC
 
 TO_THE_END = "to the end"
 ROUNDS = re.compile(r"(?P<count>[0-9]{1,9}) rounds?")
-MOST_ROUNDS = 30
-"""The most rounds that one action adds. Some runs never become calm, such as one with endless elections."""
 
 
 class ImpossibleAction(BadInput):
@@ -89,8 +94,8 @@ def check_what_if(story: Deck, at: int, actions: Sequence[str]) -> None:
     play_what_if(story, at, actions[: last_step + 1])
     for index, action in enumerate(actions):
         rounds = ROUNDS.fullmatch(action)
-        if rounds and not 1 <= int(rounds["count"]) <= MOST_ROUNDS:
-            raise ImpossibleAction(index, tr("The number of rounds must be 1 to {most}.", most=MOST_ROUNDS))
+        if rounds and not 1 <= int(rounds["count"]) <= AHEAD:
+            raise ImpossibleAction(index, tr("The number of rounds must be 1 to {most}.", most=AHEAD))
 
 
 class _Player:
@@ -108,7 +113,7 @@ class _Player:
         """Raises BadInput, RuleFailed and TimeLimit."""
         rounds = ROUNDS.fullmatch(action)
         if rounds:
-            for _ in range(min(int(rounds["count"]), MOST_ROUNDS)):
+            for _ in range(min(int(rounds["count"]), AHEAD)):
                 if not self._add(next_round(self.deck)):
                     break
         elif action == TO_THE_END:
@@ -136,7 +141,7 @@ class _Player:
 
     def _replace_steps(self, start: World, steps: Sequence[WorldStep]) -> None:
         """Make the branch again from a prefix of its steps, or from the same steps in another cast."""
-        telling = self.deck.telling if start is self.deck.start else self.deck.telling.not_followed()
+        telling = self.deck.telling if start is self.deck.start else self.deck.telling.in_other_cast(len(steps))
         parts = []
         position = 0
         for part in self.played.parts:
@@ -157,11 +162,10 @@ class _Player:
         """Play on until only idle rounds come, or an invariant is violated. The last event stays the last round."""
         first = self.deck.last
         had_alarm = bool(self.deck.scene(first).alarm)
-        while self.deck.last < first + MOST_ROUNDS and self._add(next_round(self.deck)):
+        while self.deck.last < first + AHEAD and self._add(next_round(self.deck)):
             if not had_alarm and self.deck.world(self.deck.last).violations():
                 return
-            new_rounds = self.deck.rounds[first + 1 :]
-            if [round_.opener for round_ in new_rounds[-CALM:]] == ["idle"] * CALM:
+            if has_settled(self.deck, since=first):
                 # If nothing has happened at all, one idle round stays to show that.
                 self._go_back_to(max(self.deck.last - CALM, first + 1))
                 return
@@ -200,6 +204,7 @@ class _Player:
 
     def _try_out(self, experiment: Experiment) -> None:
         deck = self.deck
+        experiment = experiment_as_seen(deck, deck.last, experiment)
         experiment = with_heartbeats(experiment, deck.world(deck.last), deck.following)
         start, kept_steps, new_steps = carry_out(experiment, deck.start, deck.steps)
         if start is not deck.start:

@@ -97,7 +97,7 @@ class StoryNarration(NamedTuple):
 
     def in_other_cast(self, recast_at: int) -> StoryNarration:
         """The same narration for a branch whose cast has changed after so many steps, which ends the story."""
-        return self._replace(recast_at=recast_at)
+        return self._replace(recast_at=recast_at if self.recast_at is None else min(self.recast_at, recast_at))
 
     def left_out_in_other_cast(self, steps: Sequence[WorldStep], world: World) -> LeftOut:
         """The story's events that are not among these steps, which lead to `world`, and that its cast does not make."""

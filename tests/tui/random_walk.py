@@ -1,6 +1,7 @@
-"""A random walk over the whole app: any key, a click or a double click anywhere, in whatever dialog is open.
+"""A random walk from the step view: any key, a click or a double click anywhere, in whatever dialog is open.
 
-Events go in as a terminal sends them, without the pauses of `Pilot`, so that a step costs a few milliseconds.
+Events go in as a terminal sends them, without the pauses of `Pilot`, so that a step costs a few milliseconds. Raw keys
+hardly ever reach an entry deep in the board's menus, so the board has a walk of its own in `board_walk`.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ async def stay() -> None:
 
 
 async def walk(
-    session: Session, seed: int, steps: int, size: tuple[int, int] = (120, 40), view: str = "steps", *, overlap: bool
+    session: Session, seed: int, steps: int, size: tuple[int, int] = (120, 40), *, overlap: bool
 ) -> SteppingApp:
     """Send so many random events. `run_test` raises whatever the app raises.
 
@@ -51,7 +52,7 @@ async def walk(
     after each event and plays nothing by itself, so a seed always gives the same walk.
     """
     chance = Random(seed)
-    app = SteppingApp(session, view=view)
+    app = SteppingApp(session, view="steps")
     app.action_quit = stay
     async with app.run_test(size=size) as pilot:
         await settled(app, pilot)

@@ -39,12 +39,6 @@ def test_random_keys_and_clicks(scenario: str, size: str, take_a_walk) -> None:
     take_a_walk(open_session(scenario), 1000, SIZES[size])
 
 
-@pytest.mark.soak(in_ci=["paxos/value-adopted", "paxos"], covering="a story with a question, and a free board")
-@pytest.mark.parametrize("scenario", ["paxos/value-adopted", "zookeeper/herd-effect", "paxos", "zookeeper:lock"])
-def test_so_from_the_board(scenario: str, take_a_walk) -> None:
-    take_a_walk(open_session(scenario), 500, SIZES["narrow"], "board")
-
-
 @pytest.mark.soak_only(ci_runs="test_random_keys_and_clicks")
 def test_so_with_a_protocol_that_the_screen_has_never_seen(take_a_walk) -> None:
     take_a_walk(toy_session(), 300)

@@ -13,7 +13,8 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from consensus_lab.board.branch_rounds import CALM, is_injected
+from consensus_lab.board.branch_rounds import is_injected
+from consensus_lab.board.branches import has_settled
 from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.kernel import Disconnected, Links
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -112,8 +113,7 @@ class Survey:
         announced: Counter[str] = Counter()
         captions = 0
         for at in range(self.model.left_at + 1, deck.last + 1):
-            news = deck.ruled_out(at)
-            events = [*news.for_good, *news.until_repair]
+            events = deck.ruled_out(at).events
             captions += bool(events)
             announced.update(gist(event.step.choice) for event in events)
             if events and not all("will not happen" in text for text in (deck.headline(at), deck.sentence(at))):
@@ -160,8 +160,7 @@ def play_until_calm(model: BoardModel) -> None:
     for _ in range(ROUNDS):
         at = model.at
         model.forward()
-        is_calm = [round_.opener for round_ in model.deck.rounds[-CALM:]] == ["idle"] * CALM
-        if model.at == at or is_calm:
+        if model.at == at or has_settled(model.deck):
             return
 
 
