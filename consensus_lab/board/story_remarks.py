@@ -6,6 +6,7 @@ also when one that the story has will not come.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.branch_rounds import is_fault
@@ -54,8 +55,13 @@ def _listed(events: Sequence[StoryStep], most_named: int) -> str:
     """Name a few events in the story's order. The loss of a message is the least remarkable, so it is named last."""
     by_importance = sorted(events, key=lambda event: isinstance(event.step.choice, Drop | Reset))
     named = sorted(by_importance[:most_named], key=lambda event: event.number)
-    text, *others = (happening(event.step.choice, message_text) for event in named)
+    text, *others = map(_clause, named)
     for other in others:
         text = tr("{earlier}; {later}", earlier=text, later=other)
     unnamed_count = len(events) - len(named)
     return tr("{what} (and {count} more)", what=text, count=unnamed_count) if unnamed_count else text
+
+
+def _clause(event: StoryStep) -> str:
+    """An event in the middle of a sentence. Only an article changes there, because a name keeps its spelling."""
+    return re.sub(r"^The ", "the ", happening(event.step.choice, message_text))

@@ -18,7 +18,7 @@ from consensus_lab.board.branches import has_settled
 from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.kernel import Disconnected, Links
 from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.sim import Choice, Crash, Deliver, Drop, Reset
+from consensus_lab.sim import Choice, Crash, Cut, Deliver, Drop, Partition, Reset
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.board.model import BoardModel
@@ -110,6 +110,9 @@ class Survey:
         deck = self.model.deck
         own_steps = deck.steps[deck.telling.own_steps_from :]
         happened = Counter(gist(step.choice) for step in own_steps)
+        for step in own_steps:
+            if isinstance(step.choice, Partition):
+                happened.update(gist(Cut(*link)) for link in step.choice.links(step.world))
         announced: Counter[str] = Counter()
         captions = 0
         for at in range(self.model.left_at + 1, deck.last + 1):
@@ -145,6 +148,8 @@ def messages_of(node: str, envelopes) -> Counter[tuple[str, str, str]]:
 def gist(choice: Choice) -> str:
     if isinstance(choice, Reset):
         return f"reset {sorted((choice.sender, choice.to))}"
+    if isinstance(choice, Partition):
+        return f"partition {sorted(map(sorted, choice.sides))}"
     return f"crash {choice.node}" if isinstance(choice, Crash) else str(choice)
 
 
