@@ -119,8 +119,10 @@ class BoardWalk:
             return [*["tab"] * chance.randrange(3), *["down"] * chance.randint(1, len(menu.examples)), "enter"]
 
         self.met["menu"] += 1
-        # Seven menus lie behind "other faults", so that entry is chosen more often.
-        weights = [4 if entry.text.startswith("other faults") else 1 for entry in menu.entries]
+        # Seven menus lie behind "other faults", and a lecturer mostly chooses what the lecture has prepared.
+        prepared = {offer.text for offer in self.app.talk.offers()} if self.app.talk else set()
+        favorites = {*prepared, "other faults …"}
+        weights = [5 if entry.text in favorites else 1 for entry in menu.entries]
         (place,) = chance.choices(range(len(menu.entries)), weights)
         keys = [] if place in menu.page else ["right"] * ((place - menu.pointed) % len(menu.entries))
         keys.append(str(place % PAGE + 1))

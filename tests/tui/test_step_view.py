@@ -6,6 +6,7 @@ import pytest
 from rich.text import Text
 from textual.theme import BUILTIN_THEMES
 
+from consensus_lab.kernel.trace import NO_RULE
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.sim import Crash
 from consensus_lab.tui.colours import Colours
@@ -66,6 +67,21 @@ def test_the_lines_of_a_rule_that_ran_are_marked(step: int, concludes: bool) -> 
     ran = [line for line in said(Rule(), ViewModel(open_session("two-phase-commit/commits", step=step))) if "▸" in line]
     assert "self.votes |=" in ran[0]
     assert any("self.conclude" in line for line in ran) == concludes
+
+
+def test_a_rule_of_the_log_inside_a_server_is_shown_with_its_own_class() -> None:
+    session = open_session("replicated-commit/coordinator-crashes")
+    session.load()
+    processes = session.start.cast.processes
+    steps = enumerate(session.steps, start=1)
+    ruled = [(number, step) for number, step in steps if step.rule not in NO_RULE and step.choice.actor in processes]
+    number, step = next(
+        (number, step) for number, step in ruled if not hasattr(processes[step.choice.actor], step.rule)
+    )
+    session.goto(number)
+    heading, *source = said(Rule(), ViewModel(session))
+    assert heading.endswith(f".{step.rule}")
+    assert any("▸" in line for line in source)
 
 
 def test_chinese_labels_take_two_cells_and_leave_the_lanes_in_place() -> None:

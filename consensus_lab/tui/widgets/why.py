@@ -12,6 +12,7 @@ from typing import Any
 
 from rich.text import Text
 
+from consensus_lab.kernel import Process
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.trace import NO_RULE, header_for
 from consensus_lab.language.sentences import tr, translated
@@ -157,8 +158,9 @@ class Rule(Pane):
         # Each line of a pane is paired with the value that a click on it picks. Here that is always None.
         if step is None or step.rule in NO_RULE or step.choice.actor not in processes:
             return [(Text(f" {tr('No rule ran in this step.')}", colours["dim"]), None)]
-        process_class = type(processes[str(step.choice.actor)])
-        method = getattr(process_class, step.rule)
+        method = next(_methods_called(step.rule, processes[str(step.choice.actor)]), None)
+        if method is None:
+            return [(Text(f" {step.rule}: {tr('its source is not available')}", colours["dim"]), None)]
         source_lines = highlighted(method, colours)
         executed = lines_run(model.session.before, step, method)
 
@@ -174,6 +176,15 @@ class Rule(Pane):
             for part in _wrap_code(mark.append_text(source_line), width):
                 lines.append((part, None))
         return lines
+
+
+def _methods_called(name: str, process: Process) -> Iterator[Callable[..., object]]:
+    """The methods with this name. A process may pass a message on to another one inside it, such as its log."""
+    if hasattr(type(process), name):
+        yield getattr(type(process), name)
+    for part in vars(process).values():
+        if isinstance(part, Process):
+            yield from _methods_called(name, part)
 
 
 def _wrap_code(line: Text, width: int) -> list[Text]:
