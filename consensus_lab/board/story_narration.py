@@ -108,8 +108,9 @@ class StoryNarration(NamedTuple):
         # The partitions so far have been extended to the new nodes, so only their number says which ones they are.
         partitions = [each.step.choice for each in events if isinstance(each.step.choice, Partition)]
         partition_count = sum(isinstance(choice, Partition) for choice in choices)
-        choices = [choice for choice in choices if not isinstance(choice, Partition)] + partitions[:partition_count]
-        return LeftOut(tuple(not_among(events, choices)), has_left=True)
+        choices = [choice for choice in choices if not isinstance(choice, Partition)]
+        choices += partitions[:partition_count]
+        return LeftOut(tuple(not_among(events, choices)))
 
     def following(self, start: World, steps: Sequence[WorldStep]) -> Following | None:
         """What a branch with these steps has left to repeat. None if it has no story to follow."""

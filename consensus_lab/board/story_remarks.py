@@ -42,10 +42,7 @@ def remark_on_left_out(news: LeftOut) -> Caption:
 def _sentences(news: LeftOut, most_named: int) -> Iterator[str]:
     if news.for_good:
         what = _listed(news.for_good, most_named)
-        if news.has_left:
-            yield tr("The run has left the story, so this will not happen: {what}.", what=what)
-        else:
-            yield tr("This part of the story will not happen: {what}.", what=what)
+        yield tr("The run has left the story, so this will not happen: {what}.", what=what)
     if news.until_repair:
         what = _listed(news.until_repair, most_named)
         yield tr("Without a repair, this part of the story will not happen: {what}.", what=what)

@@ -46,7 +46,7 @@ EFFECTS = {
     r"ha(?:s|ve) already voted for": r"RequestVoteReply [0-9]+ no",
 }
 """Verbs for what the subject has sent or decided."""
-LEFT_OUT = re.compile(r"(?:The run has left|This part of|Without a repair, this part of) the story.* will not happen: ")
+LEFT_OUT = re.compile(r"(?:The run has left|Without a repair, this part of) the story.* will not happen: ")
 """The end of a caption may name events that don't happen, which `what_if.two_properties` judges."""
 
 

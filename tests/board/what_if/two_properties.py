@@ -125,7 +125,9 @@ class Survey:
             for event in events:
                 if any(step.choice == event.step.choice and not isinstance(step.choice, Drop) for step in later_steps):
                     yield f"round {at} rules out what happens later: {event.step.choice}"
-        self.counts[f"with {captions} such captions"] += 1
+        self.counts["that leave something out"] += captions > 0
+        if captions > 1:
+            yield f"{captions} captions say what is left out"
 
         arrived = {gist(Drop(*link_and_message(step.choice))) for step in own_steps if isinstance(step.choice, Deliver)}
         for event, count in Counter(map(gist, later_events)).items():
