@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.branch_rounds import is_injected
 from consensus_lab.board.branches import has_settled
+from consensus_lab.board.deck import Deck
 from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.kernel import Disconnected, Links
 from consensus_lab.scenarios.catalogue import scenario_files
@@ -113,21 +114,14 @@ class Survey:
         for step in own_steps:
             if isinstance(step.choice, Partition):
                 happened.update(gist(Cut(*link)) for link in step.choice.links(step.world))
+        rounds_with_remarks = [at for at in range(deck.last + 1) if deck.ruled_out(at).events]
+        self.counts["that leave something out"] += bool(rounds_with_remarks)
+        if len(rounds_with_remarks) > 1:
+            yield f"several rounds say what is left out: {rounds_with_remarks}"
         announced: Counter[str] = Counter()
-        captions = 0
-        for at in range(self.model.left_at + 1, deck.last + 1):
-            events = deck.ruled_out(at).events
-            captions += bool(events)
-            announced.update(gist(event.step.choice) for event in events)
-            if events and not all("will not happen" in text for text in (deck.headline(at), deck.sentence(at))):
-                yield f"round {at} does not say what is left out"
-            later_steps = deck.steps[deck.cursor_of(at) :]
-            for event in events:
-                if any(step.choice == event.step.choice and not isinstance(step.choice, Drop) for step in later_steps):
-                    yield f"round {at} rules out what happens later: {event.step.choice}"
-        self.counts["that leave something out"] += captions > 0
-        if captions > 1:
-            yield f"{captions} captions say what is left out"
+        for at in rounds_with_remarks:
+            announced.update(gist(event.step.choice) for event in deck.ruled_out(at).events)
+            yield from findings_of_remark(deck, at)
 
         arrived = {gist(Drop(*link_and_message(step.choice))) for step in own_steps if isinstance(step.choice, Deliver)}
         for event, count in Counter(map(gist, later_events)).items():
@@ -136,6 +130,16 @@ class Survey:
                 yield f"this neither happens nor is announced: {event}"
             if announced[event] > count:
                 yield f"this is announced twice: {event}"
+
+
+def findings_of_remark(deck: Deck, at: int) -> Iterator[str]:
+    """A round that rules something out must say so, and be right. A message may be lost by itself later."""
+    if not all("will not happen" in text for text in (deck.headline(at), deck.sentence(at))):
+        yield f"round {at} does not say what is left out"
+    later_choices = [step.choice for step in deck.steps[deck.cursor_of(at) :] if not isinstance(step.choice, Drop)]
+    for event in deck.ruled_out(at).events:
+        if event.step.choice in later_choices:
+            yield f"round {at} rules out what happens later: {event.step.choice}"
 
 
 def link_and_message(choice: Deliver) -> tuple[str, str, object]:
@@ -155,7 +159,7 @@ def gist(choice: Choice) -> str:
     return f"crash {choice.node}" if isinstance(choice, Crash) else str(choice)
 
 
-def events_after(story, at: int) -> list[Choice]:
+def events_after(story: Deck, at: int) -> list[Choice]:
     """The story's faults, repairs and requests after a round."""
     steps = [pair for later in range(at + 1, story.last + 1) for pair in story.steps_with_worlds(later)]
     events = [step.choice for before, step in steps if is_injected(before, step.choice)]
