@@ -133,6 +133,12 @@ def test_with_details_a_message_survives_that_only_the_details_draw():
     assert survivors == {False: [], True: [("coordinator", "Yes")]}
 
 
+def test_the_lost_message_is_named_if_the_viewer_makes_the_crash_that_the_story_has_next():
+    model = story_at("three-phase-commit/decides-after-a-restart", 3)
+    model.take(Crash("p1"))
+    assert "The PreAck to the coordinator is lost." in model.deck.headline(model.at)
+
+
 def test_a_message_to_itself_does_not_wait_for_the_restart():
     model = story_at("two-phase-commit/paxos-commit", 5)
     assert ("b1", "Accepted") in in_flight(model, "b1")
