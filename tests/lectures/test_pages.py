@@ -7,8 +7,9 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.lectures.reading import Segment, read_lecture
+from consensus_lab.board.lectures.runs import played
 from consensus_lab.board.rules_card import card_file, plain
-from consensus_lab.board.stills import Still
+from consensus_lab.board.stills import Still, still_of
 from consensus_lab.board.stills.events import StillEvent
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
@@ -27,6 +28,18 @@ def test_a_card_loses_no_letter_on_its_few_screens(name, language):
     assert max(columns(line) for lines in screens for line in lines) <= 80
     wanted = "".join(plain(cell) for table in part.tables for row in table.rows for cell in row)
     assert not Counter(wanted.replace(" ", "")) - Counter("".join(map("".join, screens)))
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+@pytest.mark.parametrize("story", ["three-phase-commit/commits", "zab/new-leader"])
+def test_a_long_flow_fits_on_two_screens_and_keeps_each_note_whole(story, language):
+    with speaking(language):
+        still = still_of(played(story))
+        screens = [page.plain() for page in pages_of(Segment("flow", 1, "A", still=still), 80, 23)]
+    assert [len(screen.splitlines()) <= 23 for screen in screens] == [True, True]
+    assert still.notes
+    for note in still.notes:
+        assert any("".join(note.split()) in "".join(screen.split()) for screen in screens), note
 
 
 def flow(*events):

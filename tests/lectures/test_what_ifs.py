@@ -222,6 +222,18 @@ async def test_a_what_if_of_another_round_begins_with_that_round_and_escape_retu
 
 
 @on_screen
+async def test_going_back_returns_to_the_lecture_and_a_fault_by_hand_leaves_the_what_if(tmp_path):
+    async with running(open_session(), SMALL, view="board") as (app, _):
+        app.open(saved(TWO_WHAT_IFS, tmp_path))
+        before = await press(app, "right", "right", "right")
+        assert await press(app, "w", "1", "right", "left", "left") == before
+        by_hand = await press(app, "w", "1", "c", "2")
+        assert "p2 crashes" in by_hand
+        assert "Is a vote lost?" not in by_hand
+        assert await press(app, "escape") == before
+
+
+@on_screen
 async def test_the_menu_gives_nothing_away_about_the_rounds_after_an_open_question(tmp_path):
     slides = "story ping/request-lost\nwhat if: And after the timeout? | 3 | Nothing.\n  crash server"
     async with running(open_session(), SMALL, view="board") as (app, _):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest
 
@@ -16,6 +17,7 @@ from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet
 GAP = 2
 """The empty columns between two columns of a table."""
 NARROW_COLUMN = 10
+NOTE_NUMBER = re.compile(r"\([0-9]+\) ")
 Page = list[Line]
 
 
@@ -38,13 +40,20 @@ def pages_of(part: Segment, width: int, height: int) -> list[Sheet]:
 
 
 def _pages_of_still(still: Still, width: int, height: int) -> list[Page]:
-    """Each screen repeats the head, which names the nodes."""
+    """Each screen with events repeats the head, which names the nodes. A note is split only if it fills a screen."""
     head, body = still_lines(still, width - 2 * MARGIN)
-    room = max(height - len(head), 1)
-    pages = []
-    for first in range(0, max(len(body), 1), room):
-        page = Sheet([*head, *body[first : first + room]])
-        pages.append(page.indented(MARGIN).lines)
+    _, without_notes = still_lines(still._replace(notes=()), width - 2 * MARGIN)
+    first_note = len(without_notes)
+    note_starts = [place for place in range(first_note, len(body)) if NOTE_NUMBER.match(body[place][0].text)]
+    pages: list[Page] = []
+    first = 0
+    while first < len(body) or not pages:
+        top = head if first < first_note or not pages else []
+        end = first + max(height - len(top), 1)
+        if end < len(body):
+            end = max((start for start in note_starts if first < start <= end), default=end)
+        pages.append(Sheet([*top, *body[first:end]]).indented(MARGIN).lines)
+        first = end
     return pages
 
 
