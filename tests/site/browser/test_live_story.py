@@ -248,3 +248,29 @@ def test_a_prepared_what_if_goes_on_live_from_the_round_that_its_slide_shows(nam
 def slides_of_lecture(name: str) -> Any:
     script = lecture_page(name).files[slides_file_of(name)]
     return json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n"))
+
+
+def test_a_new_proposer_ends_the_story_and_a_caption_says_so_also_in_its_link() -> None:
+    run = opened("paxos/value-adopted")["run"]
+    newcomer = list(ask("offers", run=run, place={"round": 2})["receivers"])[-1]
+    told = played_on(ask("experiment", run=run, place={"round": 2}, text="pizza", node=newcomer), rounds=2)
+    assert told["saved"]["origin"]["changes"]
+    seen = headlines_of(run_of(told).deck)
+    reopened = ask("open", story="paxos/value-adopted", **ask("way", run=told["run"], place=END))
+    for headlines in (seen, headlines_of(run_of(reopened).deck)):
+        assert len([each for each in headlines if "will not happen: p1 crashes" in each]) == 1
+
+
+def test_a_new_branch_keeps_the_rounds_of_deliveries_that_were_chosen_by_hand() -> None:
+    told = opened("two-phase-commit")
+    for choice in (
+        "submit coordinator Begin(T1)",
+        *(f"deliver coordinator -> {to} VoteRequest(T1)" for to in ("p1", "p2")),
+    ):
+        told = ask("take", run=told["run"], place=END, choice=choice)
+    place = told["place"]
+    seen = headlines_of(run_of(told).deck)
+    played_on(told, rounds=2)
+    branch = ask("take", run=told["run"], place={"round": place["round"]}, choice="pause p1")
+    assert branch["run"] != told["run"]
+    assert headlines_of(run_of(branch).deck)[:-1] == seen
