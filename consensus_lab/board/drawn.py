@@ -14,7 +14,8 @@ the round on in which one of these things happens:
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from weakref import WeakKeyDictionary
 
 from consensus_lab.board.deck import Deck, shows_real_servers
 from consensus_lab.board.slide import Arrow, is_at_stake
@@ -26,10 +27,14 @@ from consensus_lab.presentation.picture import Board, Chip, Grid
 from consensus_lab.sim import Deliver, Drop
 from consensus_lab.sim.network import Envelope
 
+Addressed = Envelope | Deliver | Drop
+"""Whatever has a message, its sender and its receiver."""
 REMEMBERED_ROUNDS = 30
 """A message that no picture has shown for so many rounds is forgotten. This keeps a long run as fast as a short one."""
 NOT_ABOUT_SENDING = re.compile(r"\b(writes|will send)\b.*?(\. |$)")
 """The rest of a sentence about a record, which may have the name of a message, or about what is yet to come."""
+_drawn_by_deck: WeakKeyDictionary[Deck, dict[tuple[int, bool], list[Envelope]]] = WeakKeyDictionary()
+"""The answers so far, by the round and by whether it has details. A crash asks about each message of its node."""
 
 
 def was_drawn(deck: Deck, at: int, envelope: Envelope, details: bool = False) -> bool:
@@ -37,7 +42,7 @@ def was_drawn(deck: Deck, at: int, envelope: Envelope, details: bool = False) ->
 
     With `details`, the class is looking at the fuller pictures, which draw more of the older messages.
     """
-    return any(_is_same(envelope, drawn) for drawn in drawn_in_flight(deck, at, details))
+    return is_among(envelope, drawn_in_flight(deck, at, details))
 
 
 def drawn_in_flight(deck: Deck, at: int, details: bool = False) -> list[Envelope]:
@@ -46,16 +51,37 @@ def drawn_in_flight(deck: Deck, at: int, details: bool = False) -> list[Envelope
         return []
     if shows_real_servers(deck.start):  # A recording does not say what was lost, so only the present picture counts.
         return _on_the_board(deck, at, details)
+    known = _drawn_by_deck.setdefault(deck, {})
+    if (at, details) not in known:
+        known[at, details] = _seen_so_far(deck, at, details)
+    return known[at, details]
+
+
+def _seen_so_far(deck: Deck, at: int, details: bool) -> list[Envelope]:
     flight = _in_flight(deck, at)
-    unseen = flight
-    seen: set[int] = set()
+    if not flight:
+        return []
+    oldest = min(envelope.serial for envelope in flight)
+    seen: list[Envelope] = []
     for earlier in range(at, max(at - REMEMBERED_ROUNDS, 0), -1):
-        if not unseen:
+        if deck.steps[deck.cursor_of(earlier) - 1].world.serial < oldest:  # None of them had been sent yet.
             break
-        shown = _shown_in(deck, earlier, details)
-        seen.update(envelope.serial for envelope in unseen if any(_is_same(envelope, other) for other in shown))
-        unseen = [each for each in unseen if each.serial not in seen and _was_sent_before(deck, earlier, each)]
-    return [envelope for envelope in flight if envelope.serial in seen]
+        for envelope in _shown_in(deck, earlier, details):
+            later_rounds = range(at, earlier, -1)
+            if not is_among(envelope, seen) and all(_outlasts(deck, later, envelope) for later in later_rounds):
+                seen.append(envelope)
+    return [envelope for envelope in flight if is_among(envelope, seen)]
+
+
+def is_among(message: Addressed, others: Iterable[Addressed]) -> bool:
+    """Whether one of the others is an equal message on the same link.
+
+    Rounds may take steps in another order than the recorded one, so serial numbers differ between their worlds.
+    """
+    return any(
+        other.to == message.to and other.sender == message.sender and alike(other.message, message.message)
+        for other in others
+    )
 
 
 def _in_flight(deck: Deck, at: int) -> list[Envelope]:
@@ -64,16 +90,21 @@ def _in_flight(deck: Deck, at: int) -> list[Envelope]:
     return [each for each in flight if each.sender != each.to and not isinstance(each.message, Disconnected)]
 
 
-def _is_same(one: Envelope, other: Envelope | Deliver | Drop) -> bool:
-    """Rounds may take steps in another order than the recorded one, so serial numbers differ between their worlds."""
-    return (one.sender, one.to) == (other.sender, other.to) and alike(one.message, other.message)
+def _outlasts(deck: Deck, at: int, envelope: Envelope) -> bool:
+    """Whether a message is in flight before and after a round. An equal one that has taken its place does not count."""
+    if not is_among(envelope, deck.world(at).network.flight):
+        return False
+    ended = sum(is_among(envelope, [choice]) for choice in _ends(deck, at))
+    return not ended or ended < sum(is_among(envelope, [other]) for other in deck.world(at - 1).network.flight)
 
 
-def _was_sent_before(deck: Deck, at: int, envelope: Envelope) -> bool:
-    """Whether a message was in flight when a round began. An equal one that has ended in the round does not count."""
-    copies = sum(_is_same(envelope, other) for other in deck.world(at - 1).network.on(envelope.link))
-    ended = sum(_is_same(envelope, choice) for choice in _ends(deck, at))
-    return copies > ended
+def _just_sent(deck: Deck, at: int) -> list[Envelope]:
+    """The messages that a round has sent, and that are in flight at its end."""
+    sent = []
+    for before, step in deck.steps_with_worlds(at):
+        if step.world.serial > before.serial:
+            sent += [envelope for envelope in step.world.network.flight if envelope.serial > before.serial]
+    return [envelope for envelope in _in_flight(deck, at) if is_among(envelope, sent)]
 
 
 def _ends(deck: Deck, at: int) -> list[Deliver | Drop]:
@@ -91,25 +122,26 @@ def _shown_in(deck: Deck, at: int, details: bool) -> list[Envelope]:
 
 def _on_the_board(deck: Deck, at: int, details: bool) -> list[Envelope]:
     """The messages for which the board's arrows in flight stand."""
+    arrows = [arrow for arrow in deck.scene(at, details).arrows if arrow.fate in ("flying", "held")]
+    if not arrows:
+        return []
     cast = deck.start.cast
     flight = _in_flight(deck, at)
     drawn: list[Envelope] = []
-    for arrow in deck.scene(at, details).arrows:
-        if arrow.fate not in ("flying", "held"):
-            continue
-        fitting = [each for each in flight if _can_stand_for(arrow, each.sender, each.to, each.message, cast)]
+    for arrow in arrows:
+        fitting = [each for each in flight if _can_stand_for(arrow, each, cast)]
         if arrow.is_earlier:  # It stands for the oldest message on each link.
             drawn += {envelope.link: envelope for envelope in reversed(fitting)}.values()
         else:
-            just_sent = [envelope for envelope in fitting if not _was_sent_before(deck, at, envelope)]
-            drawn += just_sent or fitting
+            drawn += [each for each in _just_sent(deck, at) if _can_stand_for(arrow, each, cast)] or fitting
     return drawn
 
 
-def _can_stand_for(arrow: Arrow, sender: Address, to: Address, message: object, cast: Cast) -> bool:
+def _can_stand_for(arrow: Arrow, sent: Addressed, cast: Cast) -> bool:
     """The ends of an arrow may be groups of nodes."""
-    has_ends = arrow.sender in (sender, cast.group_of(sender)) and arrow.to in (to, cast.group_of(to))
-    return has_ends and arrow.kind is type(message)
+    if arrow.kind is not type(sent.message):
+        return False
+    return arrow.sender in (sent.sender, cast.group_of(sent.sender)) and arrow.to in (sent.to, cast.group_of(sent.to))
 
 
 def _other_copies(deck: Deck, at: int, on_the_board: Sequence[Envelope]) -> Iterator[Envelope]:
@@ -117,16 +149,16 @@ def _other_copies(deck: Deck, at: int, on_the_board: Sequence[Envelope]) -> Iter
     cast = deck.start.cast
     scene = deck.scene(at)
     ended_arrows = [arrow for arrow in scene.arrows if arrow.fate not in ("flying", "held")]
-    parts: list[Envelope | Deliver | Drop] = list(on_the_board)
+    parts: list[Addressed] = list(on_the_board)
     for choice in _ends(deck, at):
-        if any(_can_stand_for(arrow, choice.sender, choice.to, choice.message, cast) for arrow in ended_arrows):
+        if any(_can_stand_for(arrow, choice, cast) for arrow in ended_arrows):
             parts.append(choice)
-    for envelope in _in_flight(deck, at):
-        if is_heartbeat(envelope.message) or type(envelope.message).__name__ in scene.board.passing:
+    for part in parts:
+        if is_heartbeat(part.message) or type(part.message).__name__ in scene.board.passing:
             continue
-        others = [part for part in parts if part.sender == envelope.sender and part.to != envelope.to]
-        if any(alike(part.message, envelope.message) for part in others):
-            yield envelope
+        for envelope in _in_flight(deck, at):
+            if envelope.sender == part.sender and envelope.to != part.to and alike(part.message, envelope.message):
+                yield envelope
 
 
 def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
@@ -142,20 +174,20 @@ def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
     words = set(re.findall(r"\w+", NOT_ABOUT_SENDING.sub("", caption), re.ASCII))
     # If a message of the same class has ended in this round, the caption speaks of that one.
     words -= {type(choice.message).__name__ for choice in _ends(deck, at)}
-    for envelope in _in_flight(deck, at):
+    for envelope in _just_sent(deck, at):
         kind = type(envelope.message)
         verb = getattr(kind, "announced_by", None)
         is_announced = isinstance(verb, str) and (not authors_sentence or verb in authors_sentence)
-        is_named = (is_announced or kind.__name__ in words) and named_in(caption, [envelope.sender])
-        if is_named and not _was_sent_before(deck, at, envelope):
+        if (is_announced or kind.__name__ in words) and named_in(caption, [envelope.sender]):
             yield envelope
 
 
 def _of_blocked_nodes(deck: Deck, at: int) -> list[Envelope]:
     """The messages of the nodes that the board begins to show as blocked in this round."""
     blocked = _blocked_on(deck.scene(at).board)
-    if blocked:
-        blocked -= _blocked_on(deck.scene(at - 1).board)
+    if not blocked:
+        return []
+    blocked -= _blocked_on(deck.scene(at - 1).board)
     return [each for each in _in_flight(deck, at) if each.sender in blocked and not is_heartbeat(each.message)]
 
 

@@ -19,7 +19,7 @@ from collections.abc import Collection, Hashable, Mapping, Sequence
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.drawn import drawn_in_flight
+from consensus_lab.board.drawn import drawn_in_flight, is_among
 from consensus_lab.board.scenes.arrows import AND_OTHERS
 from consensus_lab.board.slide import Arrow, is_at_stake
 from consensus_lab.board.speech import answer_of, token_of
@@ -30,7 +30,6 @@ from consensus_lab.board.stills.outcomes import is_blocking, with_outcomes
 from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected
-from consensus_lab.kernel.notation import alike
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import named_in
@@ -182,12 +181,9 @@ class GrowingStill:
         # Before a question, the details could give its answer away.
         details = self.details and self.deck.cursor_of(at) not in self.deck.telling.polls
         drawn = drawn_in_flight(self.deck, at, details)
-
-        def is_drawn(event: StillEvent) -> bool:
-            return any(each.link == (event.lane, event.to) and alike(each.message, event.value) for each in drawn)
-
         self.events.catch_up()
-        events = self._once_each(list(filter(is_drawn, self.events.in_flight(at))), at) if drawn else []
+        flying = self.events.in_flight(at, lambda envelope: is_among(envelope, drawn)) if drawn else []
+        events = self._once_each(flying, at)
         if not self.events.is_recording:  # A partition of real servers changes the picture of the present round.
             self._drawn_by_round[at] = events
         return events

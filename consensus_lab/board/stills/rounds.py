@@ -6,7 +6,7 @@ As everywhere in a still, steps are counted from 1, whereas a deck counts them f
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import is_dataclass
 from string import ascii_uppercase
 
@@ -184,7 +184,7 @@ class RoundEvents:
         flight = self.world_after(step_number - 1).network.flight
         return [envelope for envelope in flight if envelope.serial not in remaining]
 
-    def in_flight(self, at: int) -> list[StillEvent]:
+    def in_flight(self, at: int, is_wanted: Callable[[Envelope], bool] = lambda _: True) -> list[StillEvent]:
         """The messages that have been sent by the end of a round, and have neither arrived nor been lost."""
         if self._deck.is_burst(at):
             return []
@@ -195,7 +195,7 @@ class RoundEvents:
             if self.round_of[step_number] > at:
                 envelopes += self._ended_envelopes(step_number)
         events = []
-        for envelope in sorted(envelopes, key=lambda envelope: envelope.serial):
+        for envelope in sorted(filter(is_wanted, envelopes), key=lambda envelope: envelope.serial):
             if envelope.sender != envelope.to and not isinstance(envelope.message, Disconnected):
                 is_cut = self.world_after(cursor).network.is_cut(envelope.link)
                 events.append(self._event(envelope, cursor, "held" if is_cut else "flying"))
