@@ -189,6 +189,12 @@ def test_an_author_cannot_draw_what_did_not_happen(plan, said):
         still_of(run_of(LOST), plan)
 
 
+def test_a_pattern_may_spell_the_fields_of_a_message_whose_label_has_other_words():
+    plan = StillPlan(show=["* StateReport T1 ready"])
+    still = still_of(run_of("three-phase-commit/backup-finishes"), plan)
+    assert [event.text for event in still.events if event.to] == ["StateReport T1 in doubt"]
+
+
 def test_a_misspelt_key_is_named(tmp_path):
     (file := tmp_path / "a.toml").write_text("[note]\n", encoding="utf-8")
     with pytest.raises(BadInput, match="no key 'note'; did you mean notes"):
