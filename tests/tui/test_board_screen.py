@@ -121,6 +121,6 @@ async def test_one_key_shows_the_sequence_diagram_in_which_rounds_and_faults_wor
         await burst(app, pilot, "right", "l", "right", "right", "left")
         assert all(words in screen_text(app) for words in ("━▶", "VoteRequest  coordinator → p1 p2"))
         await burst(app, pilot, "c", "1", "up", "question_mark", "escape")
-        assert "coordinator crashes" in screen_text(app)
+        assert "  p1 crashes\n" in screen_text(app)
         await burst(app, pilot, "l")
         assert (app.rounds.at, "l diagram" in screen_text(app)) == (3, True)
