@@ -90,17 +90,16 @@
   }
 
   async function awaitFigures() {
-    const wasLinkedToMissingFigure = lacksLinkedFigure();
+    let awaitsLinkedFigure = lacksLinkedFigure();
     while (document.querySelector(".figure-awaited")) {
       await pause(BETWEEN_FETCHES);
       const html = await textAt(location.pathname);
       if (!html?.includes(`data-version="${shownVersion}"`)) continue; // After an edit, `followEdits` reloads the page.
       await takeFiguresFrom(new DOMParser().parseFromString(html, "text/html"));
-      // The page's scripts open a link to a figure only while the page loads.
-      if (wasLinkedToMissingFigure && !lacksLinkedFigure()) {
-        document.getElementById(linkedId())?.scrollIntoView({ behavior: "instant" }); // a reload keeps the place
-        return location.reload();
-      }
+      if (!awaitsLinkedFigure || lacksLinkedFigure()) continue;
+      awaitsLinkedFigure = false;
+      document.getElementById(linkedId())?.scrollIntoView({ behavior: "instant" });
+      ConsensusLab.openStep(); // It found no figure when the page was loaded.
     }
   }
 

@@ -121,6 +121,7 @@
     player.closest("figure").scrollIntoView(); // a reload may have left the page elsewhere, and a figure opens only when it is near
     await player.ready;
     player.go(step);
+    player.closest("figure").scrollIntoView(); // the figures above it may have grown meanwhile
   }
 
   // A section that has moved leaves its anchor on a hidden link to its new place. A page that has moved has one link for all the rest.
@@ -141,7 +142,7 @@
 
   followMoved();
   addEventListener("hashchange", followMoved);
-  Object.assign(lab, { STORY, linkTo, openLinked });
+  Object.assign(lab, { STORY, linkTo, openLinked, openStep });
   addEventListener("DOMContentLoaded", openLinked);
   addEventListener("DOMContentLoaded", openStep);
   addEventListener("hashchange", openLinked);
