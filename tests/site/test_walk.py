@@ -124,6 +124,7 @@ class Walk:
 
     def focus_figure(self, view: str = "") -> None:
         self.browser.execute_script("arguments[0].focusPicture()", self.any_of("trace-player"))
+        self.state = self.state_at_rest()
         if view and self.state["figure"]["view"] != view:
             self.press("e")
 
