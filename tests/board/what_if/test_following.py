@@ -303,3 +303,8 @@ def test_the_sites_player_follows_the_story_and_a_link_keeps_its_rounds(by):
         assert sentences(deck, 3) == sentences(story, 1)
         linked = live.follow(live.runs[run].saved(), lambda progress: None)["run"]
         assert sentences(live.runs[linked].deck, 1) == sentences(deck, 1)
+
+
+def test_a_late_acceptor_is_said_to_vote_when_its_vote_chooses_the_value():
+    deck = branch("paxos/one-proposer", 3, "crash a1", rounds=2).deck
+    assert deck.headline(deck.last) == "a3 votes for red in ballot 1.p1. Now red is chosen."

@@ -194,8 +194,13 @@ def _acceptor_facts(step: Arrival) -> Iterator[Fact]:
     """Describe a step in which an acceptor receives Prepare or Accept."""
     match step.message:
         case m.Prepare(ballot):
+            # If the acceptor goes on to vote in this very round, its vote is the news.
+            vote = getattr(step.after.processes.get(step.to), "accepted", None)
+            votes_next = vote and vote.ballot == ballot and vote != step.old.accepted
             yield step.fact(
-                "{senders} asks {who} to promise ballot {ballot}.", ballot=brief(ballot)
+                "{senders} asks {who} to promise ballot {ballot}.",
+                DETAIL if votes_next else USUAL,
+                ballot=brief(ballot),
             )
             for reason in refusal(step):
                 yield reason._replace(weight=RESULT)
