@@ -66,8 +66,32 @@ def test_a_saved_branch_shows_its_own_fault_and_outcome():
         model.forward()
     words = words_in(drawn("run", str(save_as_text(model.session))))
     assert "Yes T1 (lost)" in words
+    assert "Prepared T1 old" not in words
     assert "Abort T1" in words
     assert "Commit" not in words
+
+
+def test_endless_resends_are_counted_and_what_follows_them_is_drawn():
+    resends = "fire coordinator AcksOverdue\ndrop coordinator -> p1 Commit\n" * 10
+    script = f"""
+submit coordinator Begin
+deliver coordinator -> p1 VoteRequest
+deliver coordinator -> p2 VoteRequest
+sync p1
+sync p2
+deliver p1 -> coordinator Yes
+deliver p2 -> coordinator Yes
+sync coordinator
+deliver coordinator -> p2 Commit
+sync p2
+deliver p2 -> coordinator Ack
+drop coordinator -> p1 Commit
+{resends}crash p2
+"""
+    Path("mine.txt").write_text(f"title: Mine\nprotocol: two-phase-commit\n{script}", "utf-8")
+    lines = drawn("run", "mine.txt").find("{*}desc").text.split("; ")
+    assert lines.count("coordinator: timeout") == 2
+    assert lines[-2:] == ["The same events happen 8 more times, which are not drawn.", "p2: crash"]
 
 
 def test_a_message_that_has_not_arrived_is_drawn():

@@ -12,9 +12,12 @@ from typing import NamedTuple
 from xml.etree import ElementTree
 
 from consensus_lab.board.legend import COLOURS
+from consensus_lab.board.speech import answer_of
 from consensus_lab.board.stills import StillPlan, authors_still, still_of
+from consensus_lab.board.stills.events import StillEvent
+from consensus_lab.board.stills.repeats import without_repeats
 from consensus_lab.board.svg.shapes import SURFACES, WIDE, rules
-from consensus_lab.board.svg.still import still_svg
+from consensus_lab.board.svg.still import MARGIN_NOTES, still_svg
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.scenario import Performance
 
@@ -45,11 +48,18 @@ def diagram_file(run: Performance, *, is_as_told: bool) -> str:
 
     if len(run.trace) > MOST_STEPS:
         raise BadInput(f"a diagram can show at most {MOST_STEPS:,} steps, and this run has {len(run.trace):,}")
-    still = still_of(run, StillPlan(undelivered=True))
+    still = without_repeats(still_of(run, StillPlan(undelivered=True)))
     if len(still.events) > MOST_EVENTS:
         raise BadInput(f"a diagram can show at most {MOST_EVENTS} events, and this run has {len(still.events):,}")
-    size = WIDE._replace(width=max(WIDE.width, LANE * len(still.lanes)))
-    return portable_svg(still_svg(still, size))
+    still = still._replace(events=tuple(map(_with_plain_record, still.events)))
+    width = LANE * len(still.lanes) + (MARGIN_NOTES if still.notes else 0)
+    return portable_svg(still_svg(still, WIDE._replace(width=max(WIDE.width, width))))
+
+
+def _with_plain_record(event: StillEvent) -> StillEvent:
+    """Name a write as the sequence diagram does, such as "voted red", and not by all the fields of its record."""
+    words = answer_of(event.value, "on_lane") if event.kind == "write" else None
+    return event._replace(text=str(words)) if words else event
 
 
 def portable_svg(picture: str, *, dark: bool = False) -> str:
