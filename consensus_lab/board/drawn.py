@@ -8,7 +8,10 @@ the round on in which one of these things happens:
 - The class sees the same message on its way to another node, or arriving there. A broadcast has all of its recipients.
 - The caption names it and its sender, unless a question follows, which its content might answer. A caption names a
   message by its class, or by the verb that is that class's `announced_by`: "Now p1 proposes red."
-- The board shows its sender as blocked, which a node can only be after it has sent its vote.
+- A story says that it is "in flight" or "on its way", or uses a phrase in its class's `also_called`. The exception for
+  questions holds here, too.
+- The board shows its sender as blocked, or its receiver crashes while the board shows its sender as waiting ("in
+  doubt"). Such a state already tells the class how the node has voted.
 """
 
 from __future__ import annotations
@@ -33,6 +36,7 @@ REMEMBERED_ROUNDS = 30
 """A message that no picture has shown for so many rounds is forgotten. This keeps a long run as fast as a short one."""
 NOT_ABOUT_SENDING = re.compile(r"\b(writes|will send)\b.*?(\. |$)")
 """The rest of a sentence about a record, which may have the name of a message, or about what is yet to come."""
+ON_ITS_WAY = re.compile(r"\b(in flight|on (its|their) way)\b")
 _drawn_by_deck: WeakKeyDictionary[Deck, dict[tuple[int, bool], list[Envelope]]] = WeakKeyDictionary()
 """The answers so far, by the round and by whether it has details. A crash asks about each message of its node."""
 
@@ -117,7 +121,8 @@ def _shown_in(deck: Deck, at: int, details: bool) -> list[Envelope]:
     """The messages in flight that this very round shows."""
     on_the_board = _on_the_board(deck, at, details)
     copies = _other_copies(deck, at, on_the_board)
-    return [*on_the_board, *copies, *_named_in_caption(deck, at), *_of_blocked_nodes(deck, at)]
+    named = [*_named_in_caption(deck, at), *_described_by_author(deck, at)]
+    return [*on_the_board, *copies, *named, *_of_blocked_nodes(deck, at), *_of_nodes_left_waiting(deck, at)]
 
 
 def _on_the_board(deck: Deck, at: int, details: bool) -> list[Envelope]:
@@ -169,8 +174,7 @@ def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
     if deck.cursor_of(at) in deck.telling.polls:
         return
     authors_sentence = deck.rounds[at].sentence
-    narration = deck.telling.captions.get(deck.cursor_of(at), []) if deck.narration(at) else []
-    caption = " ".join([authors_sentence or deck.headline(at), *narration])
+    caption = " ".join([authors_sentence or deck.headline(at), *_english_narration(deck, at)])
     words = set(re.findall(r"\w+", NOT_ABOUT_SENDING.sub("", caption), re.ASCII))
     # If a message of the same class has ended in this round, the caption speaks of that one.
     words -= {type(choice.message).__name__ for choice in _ends(deck, at)}
@@ -180,6 +184,47 @@ def _named_in_caption(deck: Deck, at: int) -> Iterator[Envelope]:
         is_announced = isinstance(verb, str) and (not authors_sentence or verb in authors_sentence)
         if (is_announced or kind.__name__ in words) and named_in(caption, [envelope.sender]):
             yield envelope
+
+
+def _english_narration(deck: Deck, at: int) -> Sequence[str]:
+    return deck.telling.captions.get(deck.cursor_of(at), []) if deck.narration(at) else []
+
+
+def _described_by_author(deck: Deck, at: int) -> Iterator[Envelope]:
+    """The messages of which a story speaks in everyday words: "p2's yes is on its way", for example."""
+    text = " ".join([deck.rounds[at].sentence or "", *_english_narration(deck, at)]).strip()
+    if not text or deck.cursor_of(at) in deck.telling.polls:
+        return
+    ended = {type(choice.message) for choice in _ends(deck, at)}
+    for envelope in _just_sent(deck, at):
+        phrases = getattr(type(envelope.message), "also_called", ())
+        if type(envelope.message) not in ended and any(phrase in text.lower() for phrase in phrases):
+            yield envelope
+    for sentence in filter(ON_ITS_WAY.search, text.split(". ")):
+        fitting = [envelope for envelope in _in_flight(deck, at) if _has_word_for(type(envelope.message), sentence)]
+        yield from [envelope for envelope in fitting if named_in(sentence, [envelope.sender])] or fitting
+
+
+def _has_word_for(kind: type, sentence: str) -> bool:
+    """A class's name may be short for the word, as SNAP is for "snapshot". "No" is too common to count."""
+    name = kind.__name__
+    return len(name) > len("No") and bool(re.search(rf"\b{name}", sentence, re.IGNORECASE))
+
+
+def _of_nodes_left_waiting(deck: Deck, at: int) -> list[Envelope]:
+    """The messages that waiting nodes have sent to a node that crashes in this round."""
+    crashed = deck.world(at - 1).processes.keys() - deck.world(at).processes.keys()
+    unanswered = [each for each in _in_flight(deck, at) if each.to in crashed and not is_heartbeat(each.message)]
+    return [each for each in unanswered if waiting_state(deck, at, each.sender)]
+
+
+def waiting_state(deck: Deck, at: int, node: Address) -> str:
+    """The board's word for a running node that awaits a decision but is not blocked, such as "in doubt". Else empty."""
+    grid = deck.scene(at).board.body
+    if not isinstance(grid, Grid) or node not in deck.world(at).processes:
+        return ""
+    state = grid.cells.get((node, grid.blocked_in), Chip())
+    return state.text if state.look == "dashed" and not is_at_stake(state) else ""
 
 
 def _of_blocked_nodes(deck: Deck, at: int) -> list[Envelope]:

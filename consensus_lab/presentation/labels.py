@@ -20,7 +20,7 @@ from consensus_lab.presentation.picture import Chip
 
 WORDS = (
     "on_arrow", "name_on_arrow", "on_clock", "on_lane", "token", "token_on_line", "speech", "is_always_drawn",
-    "announced_by",
+    "announced_by", "also_called",
 )  # fmt: skip
 """The attributes of `Looks` that only pictures need, so that they can be loaded on first use."""
 
@@ -73,6 +73,7 @@ class Looks(TypedDict, total=False):
     heartbeat: bool | property  # it is routine, so that many rounds of such messages can be shown as one
     is_always_drawn: bool | property  # it gets an arrow even if the protocol gives it no round of its own
     announced_by: str  # the English verb with which captions always say that it is sent, such as "proposes"
+    also_called: tuple[str, ...]  # English phrases with which a story may say that it is sent, such as "the proposal"
     for_one_slot: bool  # it is about one `slot` of a log, so its arrow must not hide those for other slots
     token: Callable[[Any], Chip]  # what travels along its line: a sign such as "?" or "✓", or the value that it carries
     token_on_line: Callable[[Any], Chip]  # the same, for a class that has a field called `token`

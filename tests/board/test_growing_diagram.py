@@ -173,7 +173,9 @@ def test_a_participant_is_blocked_below_its_vote_whether_that_is_lost_at_once_or
 
 
 def test_an_entry_is_deleted_below_the_snapshot_that_replaces_it():
-    assert "SNAP 2.1 n2 → n3\nn3: 1.1 deleted" in rows_of(diagram_of("zab/isolated-leader", at=7))
+    assert "SNAP 2.1 n2 → n3\nNEWLEADER 2.0 n2 → n3\nn3: 1.1 deleted" in rows_of(
+        diagram_of("zab/isolated-leader", at=7)
+    )
 
 
 def test_a_latecomers_messages_stand_under_their_own_phases():
@@ -231,7 +233,7 @@ def test_what_the_caption_repeats_is_left_to_the_details(story, at, language, wo
 def test_a_fold_says_what_it_holds_and_shows_the_rejection_that_its_caption_is_about():
     model = diagram_of("paxos/duel", at=12)
     text = "\n".join("".join(row) for row in Picture(model).current)
-    assert re.search(r"more messages: .*Prepare.*Accept 4\.p2 blue.*rejected.*a3: promised 5\.p1", text, re.DOTALL)
+    assert re.search(r"more messages.*: .*Prepare.*Accept 4\.p2 blue.*rejected.*a3: promised 5\.p1", text, re.DOTALL)
     assert all(words in after_rounds(model, 1) for words in ("⋯ They duel three more times.", "red chosen (5.p1)"))
 
 
@@ -279,7 +281,57 @@ def test_a_folded_election_shows_the_vote_that_its_thought_is_about():
 
 def test_a_node_whose_vote_nobody_has_seen_does_not_seem_silent_when_the_coordinator_crashes():
     rows = rows_of(diagram_of("three-phase-commit/coordinator-crashes-undecided", at=3))
-    assert rows.endswith("p1 p2: in doubt\ncoordinator crashes")
+    assert "p1 p2: in doubt\ncoordinator crashes\nYes p1 p2 → coordinator in flight" in rows
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "rows"),
+    [
+        ("zab/nothing-twice", 3, "PROPOSAL 1.1 n3 → n2 in flight"),
+        ("zab/commits-in-the-queue", 2, "SNAP 1.1 n3 → n1 in flight"),
+        ("two-phase-commit/says-yes-before-it-writes", 2, "p1 p2\nYes p2 → coordinator in flight"),
+        ("two-phase-commit/presumed-commit", 3, "p1: its reply still waits for the disk\np1 p2: blocked"),
+        ("three-phase-commit/waits-in-doubt", 4, "Yes p1 p2 → coordinator in flight"),
+    ],
+)
+def test_a_message_that_the_caption_or_a_state_implies_is_in_the_picture(story, at, rows):
+    assert rows in rows_of(diagram_of(story, at))
+
+
+@pytest.mark.parametrize(
+    ("story", "at", "pattern"),
+    [
+        ("two-phase-commit/slow-participant", 6, "Ack p1 p2 p3 →.*p4 time out.*p4: abort.*Ack p4 →"),
+        ("two-phase-commit/paxos-commit", 10, "p2 times out.*DecisionRequest p2 → b1 b2.*Commit b1 → p2"),
+        ("three-phase-commit/two-backups", 7, "StateRequest p2 → p3.*StateReport in doubt p3 → p2.*p2: abort"),
+    ],
+)
+def test_the_current_fold_shows_what_has_led_to_its_outcome_and_who_has_sent_the_rest(story, at, pattern):
+    model = diagram_of(story, at)
+    assert re.search(pattern, rows_of(model), re.DOTALL)
+    assert re.search(r"more messages from [a-z\d ]+: ", text_of(model))
+
+
+def test_an_old_message_above_its_senders_crash_does_not_seem_new():
+    model = diagram_of("paxos/ballot-reused", at=7)
+    assert "Accept 1.p1 red p1 → a3 still in flight\np1 crashes" in rows_of(model)
+    spans = [span for line in Picture(model).drawing.lines for span in line]
+    assert not any(span.bold for span in spans if "Accept" in span.text)
+
+
+def test_what_a_crash_leaves_unwritten_stands_below_what_was_saved():
+    assert rows_of(diagram_of("zab/write-order", at=4)).endswith("to disk\nn1: epoch 2 (writing)\nn1 crashes")
+
+
+def test_a_cut_spans_only_the_lanes_of_its_links():
+    picture = Picture(diagram_of("zab/acknowledged-anew", at=3))
+    assert [node for node, x in picture.xs.items() if picture.current[0][x] == "·"] == ["n2", "n3"]
+
+
+@pytest.mark.parametrize(("language", "words"), [("en", "coordinator: commit is on disk"), ("zh", "已写入磁盘")])
+def test_a_record_on_disk_is_told_in_a_sentence(language, words):
+    with speaking(language):
+        assert words in text_of(diagram_of("two-phase-commit/crash-before-telling", at=4))
 
 
 def test_the_line_for_folded_messages_stands_below_the_repair_that_lets_them_through():
@@ -354,7 +406,7 @@ def test_a_decision_stands_above_the_message_that_announces_it_even_if_a_crash_f
     model = diagram_of("two-phase-commit/commits", at=4)
     model.take(Crash("coordinator"))
     assert re.search(
-        "decided commit.*Commit coordinator → p1 p2 in flight\ncoordinator crashes", rows_of(model), re.DOTALL
+        "decided commit.*Commit coordinator → p1 p2 still in flight\ncoordinator crashes", rows_of(model), re.DOTALL
     )
 
 

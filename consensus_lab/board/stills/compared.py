@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.slide import words_of
+from consensus_lab.board.stills.event_rows import is_crash
 from consensus_lab.board.stills.events import BOXES, TERM, StillEvent
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
@@ -49,7 +50,7 @@ def compared_numbers(
         if number in in_sight or (number in _numbers_of(above) and not is_fact):
             continue
         if holders:
-            added.append(_mark_of_holders(holders, thinker, caption))
+            added.append(_above_crash(_mark_of_holders(holders, thinker, caption), drawn))
         else:
             carriers = [event for event in others if number in numbers_in(event.text)]
             carrier = min(carriers, key=lambda event: (event.lane != thinker, event.fate == "lost"))
@@ -59,6 +60,13 @@ def compared_numbers(
             added.append(carrier)
         in_sight |= _numbers_of(added)
     return added
+
+
+def _above_crash(mark: StillEvent, drawn: Sequence[StillEvent]) -> StillEvent:
+    """What a node is still writing when it crashes comes after all that it has saved, so it stands below that."""
+    crashes = [event.step for event in drawn if is_crash(event) and event.lane == mark.lane]
+    is_unsaved = any(chip.unsaved for chip in mark.chips)
+    return mark._replace(step=crashes[0]) if crashes and is_unsaved else mark
 
 
 def _numbers_of(events: Sequence[StillEvent]) -> set[str]:
@@ -92,7 +100,7 @@ def _state_on(board: Board, step: int) -> Iterator[StillEvent]:
     """What a board says about each node, as marks that stand after this step."""
     for node, standing in board.standings.items():
         for fact in standing.facts:
-            yield StillEvent("value", step, node, fact.text, words_of(fact), name="fact")
+            yield StillEvent("value", step, node, fact.text, words_of(fact), name="fact", chips=(fact,))
     if not isinstance(board.body, Grid):
         return
     grid = board.body.in_fact or board.body

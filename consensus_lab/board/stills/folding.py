@@ -3,28 +3,79 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from consensus_lab.board.stills.compared import for_all_of
-from consensus_lab.board.stills.events import StillEvent, rank_of
-from consensus_lab.kernel import Cast
+from consensus_lab.board.stills.events import ARRIVES, StillEvent, rank_of
+from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.sentences import tr
 
 MOST_NOTICES = 2
 """If more nodes than this notice the same fault, they share a mark."""
 MOST_NAMED = 5
 """The line for the messages that are not drawn names at most this many of their classes."""
+MOST_SENDERS = 4
+"""It names their senders only if there are at most so many."""
+MOST_CAUSES = 4
+"""The current round adds at most this many rows that explain how its outcomes have come about."""
 FAULTS = ("down", "cut")
 
 
 def what_is_folded(messages: Sequence[StillEvent]) -> str:
-    """Count the messages that are not drawn, and name their classes. Empty if there are none."""
-    names = list(dict.fromkeys(type(event.value).__name__ for event in messages))
-    if len(messages) <= 1:
-        return tr("1 more message: {names}", names=names[0]) if names else ""
-    if len(names) > MOST_NAMED:
-        return tr("{count} more messages, from {first} to {last}", count=len(messages), first=names[0], last=names[-1])
-    return tr("{count} more messages: {names}", count=len(messages), names=tr(", ").join(names))
+    """Count the messages that are not drawn, and name their senders and classes. Empty if there are none."""
+    if not messages:
+        return ""
+    classes = list(dict.fromkeys(type(event.value).__name__ for event in messages))
+    names = tr(", ").join(classes if len(classes) <= MOST_NAMED else [*classes[: MOST_NAMED - 2], "…"])
+    senders = sorted({event.lane for event in messages})
+    who = " ".join(senders)
+    if len(messages) == 1:
+        return tr("1 more message from {who}: {names}", who=who, names=names)
+    if len(senders) > MOST_SENDERS:
+        return tr("{count} more messages: {names}", count=len(messages), names=names)
+    return tr("{count} more messages from {who}: {names}", count=len(messages), who=who, names=names)
+
+
+def with_causes(
+    kept: Sequence[StillEvent], events: Sequence[StillEvent], named: Collection[Address]
+) -> list[StillEvent]:
+    """Add to the `kept` events of a round the messages and timeouts that have led to them, as far as there is room.
+
+    The caption is about what the `named` nodes do, so we explain only that, unless they do nothing.
+    """
+    effects = [event for event in kept if event.kind in ("decision", "message") and event.lane]
+    effects = [event for event in effects if event.lane in named] or effects
+    chosen = list(kept)
+    room = MOST_CAUSES
+    for outcome in sorted(effects, key=lambda event: (event.kind != "decision", -event.step)):
+        effect = outcome
+        cause = _cause_of(effect, events)
+        while cause and room:
+            if cause not in chosen:
+                chosen += _with_its_copies(cause, events, chosen)
+                room -= 1
+            # A timeout begins a chain. But a node that decides at a timeout goes by what it has heard until then.
+            is_first_cause = cause.kind == "timeout" and effect.kind != "decision"
+            effect, cause = cause, None if is_first_cause else _cause_of(cause, events)
+    return [event for event in events if event in chosen]
+
+
+def _cause_of(effect: StillEvent, events: Sequence[StillEvent]) -> StillEvent | None:
+    """The last thing that has happened to a node before it has sent a message, decided or timed out."""
+    earlier = [event for event in events if event != effect and event.last_step <= effect.step]
+    arrivals = [event for event in earlier if event.to == effect.lane and event.fate in ARRIVES]
+    timeouts = [event for event in earlier if event.kind == "timeout" and event.lane == effect.lane]
+    return max([*arrivals, *timeouts], key=lambda event: event.last_step, default=None)
+
+
+def _with_its_copies(cause: StillEvent, events: Sequence[StillEvent], drawn: Sequence[StillEvent]) -> list[StillEvent]:
+    """A broadcast has all of its recipients, and a quorum all of its answers. One copy on each link is enough."""
+    if not cause.to:
+        return [cause]
+    alike = [event for event in events if event.to and event.text == cause.text]
+    copies = {(event.lane, event.to): event for event in alike if event.lane == cause.lane or event.to == cause.to}
+    drawn_links = {(event.lane, event.to) for event in (cause, *drawn) if event.text == cause.text}
+    return [cause, *(event for link, event in copies.items() if link not in drawn_links)]
 
 
 def rows_for(events: Sequence[StillEvent]) -> int:
@@ -54,13 +105,15 @@ def with_notices_joined(events: Sequence[StillEvent]) -> list[StillEvent]:
 
 
 def in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
-    """Let equal messages travel together, as they do on the board, unless a fault happens between them."""
+    """Let equal messages travel together, as they do on the board, unless a fault or a cause stands between them."""
     faults = [event.step for event in events if event.kind in FAULTS]
     firsts: dict[tuple[str, str], StillEvent] = {}
-    together = []
+    together: list[StillEvent] = []
     for event in sorted(events, key=lambda event: event.last_step):
         if event.to:
             first = firsts.setdefault((event.text, event.fate), event)
+            if _last_news_of_sender(event, together) >= first.ended:  # It begins a wave of its own.
+                first = firsts[event.text, event.fate] = event
             if not any(min(first.step, event.step) < fault <= event.ended for fault in faults):
                 departure = max(first.ended - 1, first.step)
                 event = event._replace(step=departure, ended=first.ended, has_lost_race=False)
@@ -74,6 +127,12 @@ def in_waves(events: Sequence[StillEvent]) -> list[StillEvent]:
         others = [event for event in together if event not in bands]
         together = [*(band._replace(step=first_step) for band in bands), *others]
     return sorted(together, key=rank_of)
+
+
+def _last_news_of_sender(message: StillEvent, earlier: Sequence[StillEvent]) -> int:
+    """The last step before a message has left in which its sender has a mark, or has received something."""
+    own = [event for event in earlier if (event.to or event.lane) == message.lane and event.fate in ARRIVES]
+    return max((event.last_step for event in own if event.last_step <= message.step), default=0)
 
 
 def outlasts_a_fold(event: StillEvent, events: Sequence[StillEvent], cast: Cast) -> bool:

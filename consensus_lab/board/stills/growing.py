@@ -19,9 +19,9 @@ from collections.abc import Collection, Hashable, Mapping, Sequence
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.drawn import drawn_in_flight, is_among
+from consensus_lab.board.drawn import drawn_in_flight, is_among, waiting_state
 from consensus_lab.board.scenes.arrows import AND_OTHERS
-from consensus_lab.board.slide import Arrow, is_at_stake
+from consensus_lab.board.slide import Arrow
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import Still, StillPlan, folding, lanes_with_nouns
 from consensus_lab.board.stills.compared import compared_numbers
@@ -34,7 +34,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
-from consensus_lab.presentation.picture import Chip, Grid
+from consensus_lab.presentation.picture import Chip
 
 MOST_ROWS = 7
 """If the messages of a round would take more rows than this, only those of the board are drawn."""
@@ -133,6 +133,9 @@ class GrowingStill:
         blocked = {mark.lane: mark._replace(step=end) for mark in marks}
         votes = [event for event in self.in_flight(at) if event.lane in blocked] if blocked and at < current else []
         reminders = dict.fromkeys((vote.lane, tr("sent {message}", message=vote.text)) for vote in votes)
+        for node in blocked:  # A node is also blocked if its vote only waits for its disk.
+            if self.deck.world(at).machines[node].held:
+                reminders[node, tr("its reply still waits for the disk")] = None
         return [*(StillEvent("value", end, lane, text, text) for lane, text in reminders), *blocked.values()]
 
     def _only_loses(self, at: int, current: int) -> bool:
@@ -144,18 +147,16 @@ class GrowingStill:
     def _left_waiting(self, at: int) -> list[StillEvent]:
         """The state of each node whose unseen answer is on its way to a node that crashes, such as "in doubt".
 
-        Without this mark, a node that has voted would seem to have done nothing. One that is blocked has its own.
+        It explains why that answer is drawn from now on. A node that is blocked has a mark of its own.
         """
         crashed = {node for _, node in self.events.crashes_in(at, at)}
-        grid = self.deck.scene(at).board.body
-        if not crashed or not isinstance(grid, Grid):
+        if not crashed:
             return []
-        marks = []
-        for node in dict.fromkeys(event.lane for event in self.undrawn_in_flight(at) if event.to in crashed):
-            state = grid.cells.get((node, grid.blocked_in), Chip())
-            if state.look == "dashed" and not is_at_stake(state) and node in self.deck.world(at).processes:
-                marks.append(StillEvent("value", self.deck.cursor_of(at), node, state.text, state.text))
-        return marks
+        seen = {event.serial for event in self.in_flight(at - 1)}
+        answers = [event for event in self.events.in_flight(at) if event.to in crashed and event.serial not in seen]
+        states = {event.lane: waiting_state(self.deck, at, event.lane) for event in answers}
+        end = self.deck.cursor_of(at)
+        return [StillEvent("value", end, node, state, state) for node, state in states.items() if state]
 
     def _without_events(self, at: int, is_current: bool) -> Section:
         """The diagram never passes over the current round in silence. Later, its passing messages leave no trace."""
@@ -234,6 +235,9 @@ class GrowingStill:
         if is_crowded or (is_fold and summed_up) or self._has_hidden_group_work(events, at):
             cast = self.deck.start.cast
             kept = [event for event in events if event in essential or folding.outlasts_a_fold(event, events, cast)]
+            if is_current:
+                named = named_in(self.deck.rounds[at].sentence or self.deck.headline(at), self.lanes)
+                kept = folding.with_causes(kept, events, named)
             summed_up += [event for event in events if event.to and event not in kept]
             events = folding.in_waves(kept) if summed_up else events
         messages = [event for event in summed_up if event.to]

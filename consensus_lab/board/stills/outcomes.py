@@ -177,7 +177,7 @@ def _results_on(board: Board) -> dict[Result, Chip]:
             results[Result("leader", node, None, "")] = Chip(text, standing.tone)
         for fact in standing.facts:
             if fact.look == "solid" or is_at_stake(fact):
-                results[Result("fact", node, None, fact.text)] = fact._replace(text=words_of(fact))
+                results[Result("fact", node, None, fact.text)] = fact._replace(text=_words_of_fact(fact))
     if isinstance(board.body, Grid):
         grid = board.body.in_fact or board.body
         results |= _results_in_cells(grid)
@@ -187,6 +187,11 @@ def _results_on(board: Board) -> dict[Result, Chip]:
             if item.chip.look in BOXES:
                 results[Result("item", "", path, "")] = Chip(f"+ {item.chip.text}", item.chip.tone)
     return results
+
+
+def _words_of_fact(fact: Chip) -> str:
+    """A mark follows its node's name and a colon, so the board's "disk: commit" would have a second one."""
+    return tr("{record} is on disk", record=fact.text) if fact.label == tr("disk:") else words_of(fact)
 
 
 def _results_in_cells(grid: Grid) -> dict[Result, Chip]:

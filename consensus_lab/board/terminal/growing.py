@@ -258,6 +258,9 @@ class _Painter:
             has_one_round = len(sent_in) == 1 and 0 not in sent_in
             date = tr("sent in round {round}", round=max(sent_in)) if has_one_round else tr("sent earlier")
         client = of_run.letter_of_client(event.value) if event.kind in ("request", "answer") else ""
+        if is_current and event.fate == "flying" and max(sent_in) < at and self.statuses.get(event.lane) == "down":
+            # It stands in this round only because its sender crashes, and must not seem to have just been sent.
+            return Row(events, is_current, is_pale=True, date=date, fate=tr("still in flight"))
         return Row(events, is_current, is_pale=not is_current, date=date, client=client)
 
     def _lines_in_flight(self) -> list[_Line]:

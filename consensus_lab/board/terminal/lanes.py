@@ -161,9 +161,10 @@ class Lanes:
 
     def _draw_marks(self, canvas: Canvas, y: int, row: Row) -> None:
         event = row.events[0]
-        if event.kind in ("cut", "violation"):  # It concerns all lanes.
-            first = min(self.xs.values())
-            canvas.put(first, y, "·" * (max(self.xs.values()) - first + 1), row.tone)
+        if event.kind in ("cut", "violation"):  # A cut spans the ends of its links, and the others span all nodes.
+            ends = {node for link in event.cuts for node in link} or self.xs.keys() - {CLIENT}
+            xs = [x for node, x in self.xs.items() if node in ends]
+            canvas.put(min(xs), y, "·" * (max(xs) - min(xs) + 1), row.tone)
         sign = "✗" if is_crash(event) else "■" if row.is_final else "□"
         for each in row.events:
             for node in filter(self.xs.__contains__, each.among or [each.lane]):

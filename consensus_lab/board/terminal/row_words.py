@@ -65,8 +65,9 @@ def wordings_of(row: Row, lanes: Sequence[Address], crashed: Collection[Address]
         sentence = _sentence(row, lanes) + notes
         return [[Span(sentence, row.tone, bold=row.is_current or row.is_final, filled=row.is_final)]]
 
-    message = Span(event.text + notes, row.tone, bold=row.is_current)
-    is_news = row.is_current or event.fate in ("lost", "refused")
+    is_bright = row.is_current and not row.is_pale
+    message = Span(event.text + notes, row.tone, bold=is_bright)
+    is_news = is_bright or event.fate in ("lost", "refused")
     route, brief_route = (Span(text, row.plain_tone) for text in _routes(row, lanes))
     fate = Span(row.fate or fate_words().get(event.fate, ""), FATE_TONES.get(event.fate, "grey"), bold=is_news)
     wordings = [[message, route, fate], [message, brief_route, fate]]

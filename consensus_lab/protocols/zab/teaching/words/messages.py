@@ -191,6 +191,7 @@ shown(
     m.PROPOSAL,
     token=_proposal_token,
     speech=_proposal_speech,
+    also_called=("proposes", "the proposal", "neither proposal"),
 )
 
 
