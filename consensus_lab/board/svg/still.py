@@ -140,12 +140,12 @@ def svg_of(drawing: Drawing, *, round_of: Callable[[int], int] | None = None, st
 
 
 def laid_out(still: Still, size: Size) -> Drawing:
-    """The first layout in which every label has room."""
+    """The first layout in which every label has room. A long still grows in larger steps, to save attempts."""
     stretch: Counter[int] = Counter()
     drawing = Drawing(still, size, stretch)
     while drawing.crowded:
         steps = {min(arrow.ended, arrow.step, key=lambda step: stretch[step]) for arrow in drawing.crowded}
-        stretch.update(dict.fromkeys(steps, 8))
+        stretch.update(dict.fromkeys(steps, 8 if len(still.events) <= EVENTS_ON_A_PAGE else MOST_STRETCH))
         drawing = Drawing(still, size, stretch)
     return drawing
 
