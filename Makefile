@@ -1,7 +1,7 @@
 # The commands of the README: `make lab` plays, `make serve` opens the course, `make test` tests.
 # The first one installs into .venv, with a Python that is new enough, and each repairs that installation after a move.
 # ARGS is passed on:  make lab ARGS=two-phase-commit/commits    make test ARGS='-k torn'
-# PYTHON chooses the interpreter, each with an environment of its own:  make test PYTHON=python3.13
+# PYTHON chooses the interpreter, each with an environment of its own:  make test PYTHON=python3.15
 
 PYTHON   ?= python3
 VENV     ?= .venv$(patsubst %,-%,$(filter-out python3,$(notdir $(PYTHON))))
@@ -103,7 +103,7 @@ fuzz: ready-test
 	@$(BIN)/python -m tests.parsers $(ARGS)
 
 # A release's names are recorded with the oldest supported Python, because newer ones show signatures that it lacks.
-OLDEST_PYTHON ?= python3.11
+OLDEST_PYTHON ?= python3.14
 OLDEST_VENV   := .venv-$(notdir $(OLDEST_PYTHON))
 release: ready-test
 	@$(MAKE) --no-print-directory ready PYTHON=$(OLDEST_PYTHON) VENV=$(OLDEST_VENV)
@@ -118,7 +118,7 @@ ready-test: $(VENV)/.installed-test
 ready ready-site ready-test:
 	@$(BIN)/python -P consensus_lab/editable_install.py
 
-IS_NEW_ENOUGH := import sys; sys.exit(sys.version_info < (3, 11))
+IS_NEW_ENOUGH := import sys; sys.exit(sys.version_info < (3, 14))
 # The environment may be missing or unfinished, and its Python may be too old or have been uninstalled.
 NEW_VENV := $(shell $(BIN)/python -I -c 'import pip; $(IS_NEW_ENOUGH)' >/dev/null 2>&1 || echo new-venv)
 
@@ -140,11 +140,11 @@ $(VENV)/.installed-test: pyproject.toml constraints.txt $(NEW_VENV)
 # A Mac's own python3 is 3.9. Homebrew and python.org install newer ones here, which a shell may not have on its PATH.
 ELSEWHERE := /opt/homebrew/bin/python3 /usr/local/bin/python3 /Library/Frameworks/Python.framework/Versions/3.*/bin/python3
 ifeq ($(PYTHON),python3)
-CANDIDATES := python3 $(addprefix python3.,14 13 12 11 15 16 17) python $(ELSEWHERE)
-NOT_FOUND  := No Python 3.11 or newer was found.
+CANDIDATES := python3 $(addprefix python3.,15 14 16 17) python $(ELSEWHERE)
+NOT_FOUND  := No Python 3.14 or newer was found.
 else
 CANDIDATES := $(PYTHON)
-NOT_FOUND  := '$(PYTHON)' is missing, or older than Python 3.11.
+NOT_FOUND  := '$(PYTHON)' is missing, or older than Python 3.14.
 endif
 # Only an environment whose Python is unusable is emptied. One that merely lacks pip keeps its packages.
 CLEAR = $(shell test -f $(VENV)/pyvenv.cfg && ! $(BIN)/python -c '$(IS_NEW_ENOUGH)' >/dev/null 2>&1 && echo --clear)

@@ -44,7 +44,7 @@ os.environ["WIN_PD_OVERRIDE_LOCAL_APPDATA" if os.name == "nt" else "XDG_CONFIG_H
 
 REPO = Path(__file__).resolve().parents[1]
 os.environ[AS_SHIPPED] = str(REPO / "lessons")  # Somebody may have answered there, which must not affect any test.
-NUMBERED = ("3.11", "3.12", "3.13", "3.14")
+NUMBERED = ("3.14",)
 VERSIONS = (*NUMBERED, "newest")
 NEWEST = "CONSENSUS_LAB_NEWEST_PYTHON"
 """The variable with the path of the newest Python. `.ci/run` installs it, and sets this."""
@@ -190,7 +190,7 @@ def missing(reason: str) -> NoReturn:
 
 
 def needs_python(version: str) -> str:
-    """The path of an interpreter of that version, such as "3.13" or "newest"; without it as with any other program."""
+    """The path of an interpreter of that version, such as "3.14" or "newest"; without it as with any other program."""
     if version == "newest":
         how = f"run `micromamba create -p DIR -c conda-forge python`, and set {NEWEST}=DIR/bin/python"
         python = shutil.which(os.environ.get(NEWEST, ""))
@@ -202,7 +202,7 @@ def needs_python(version: str) -> str:
 
 @cache
 def pythons() -> dict[str, str]:
-    """The interpreters found here, as {"3.12": "/usr/bin/python3.12"}: on PATH, or installed by pyenv."""
+    """The interpreters found here, as {"3.14": "/usr/bin/python3.14"}: on PATH, or installed by pyenv."""
     found = {version: python for version in NUMBERED for python in candidates(version) if answers(python, version)}
     return dict(sorted(found.items()))
 
@@ -223,7 +223,7 @@ def answers(python: str, version: str) -> bool:
 
 
 def version_of(python: str) -> tuple[int, ...]:
-    """Such as (3, 13). Empty if it does not run."""
+    """Such as (3, 14). Empty if it does not run."""
     say = "import sys; print(*sys.version_info[:2])"
     asked = subprocess.run([python, "-c", say], capture_output=True, text=True, timeout=30, check=False)
     return tuple(map(int, asked.stdout.split()))

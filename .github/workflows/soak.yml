@@ -39,12 +39,9 @@ jobs:
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - name: Install the Pythons that Debian lacks
-        run: |
-          for version in 3.12 3.13; do
-            micromamba create -q -y -p "/opt/python$version" -c conda-forge "python=$version"
-            ln -s "/opt/python$version/bin/python$version" /usr/local/bin/
-          done
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - name: Fetch the results of an earlier attempt
         uses: actions/cache/restore@v5
         with:

@@ -11,7 +11,7 @@ import tempfile
 from contextlib import ExitStack
 from pathlib import Path
 
-from tests.conftest import REPO, pythons
+from tests.conftest import REPO, answers, candidates
 
 ROUNDS = 7
 RIVALS = {"minicheck": ("minicheck==0.4.0", ("3.11", "3.12", "3.13")), "musil": ("musil==0.36.7", ("3.12", "3.13"))}
@@ -41,7 +41,7 @@ def main() -> None:
 
 def equipped(package: str, versions: tuple[str, ...], folder: Path) -> Path:
     """A Python in this folder that has this package. Raises LookupError, with a sentence, where there is none."""
-    python = next((pythons()[version] for version in versions if version in pythons()), None)
+    python = next((each for version in versions for each in candidates(version) if answers(each, version)), None)
     if python is None:
         raise LookupError(f"it needs Python {' or '.join(versions)}, and there is none here")
     theirs = folder / "bin" / "python"

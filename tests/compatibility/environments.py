@@ -23,7 +23,7 @@ def environment(folder: Path, version: str, *wanted: str, by_its_pip: bool = Fal
     """A new environment with these packages; its interpreter.
 
     Our own pip, which is compiled already, fills it in a third of the time. But pip reads conditions such as
-    `python_version < "3.13"` for the Python that runs it, so it would leave out packages that an older one needs.
+    `python_version < "3.15"` for the Python that runs it, so it would leave out packages that an older one needs.
     It would also choose the wrong pins for a Python that has its own in constraints.txt, which needs `by_its_pip`.
     """
     python = str(folder / "bin" / "python")

@@ -1,6 +1,7 @@
 """The kernel, the rules and the simulator import on each supported Python without any installed package."""
 
 import subprocess
+import sys
 
 import pytest
 
@@ -33,3 +34,11 @@ def test_they_import_on_a_bare_python(version: str):
     assert imported.returncode == 0, imported.stderr
     assert {name.split(".")[1] for name in imported.stdout.split()} == {"kernel", "protocols", "sim"}
     assert "consensus_lab.protocols.paxos.acceptor" in imported.stdout.split()
+
+
+@pytest.mark.parametrize(("program", "exit_code"), [("consensus-lab", 2), ("mine.py", 1)])
+def test_an_older_python_is_told_what_to_install(program: str, exit_code: int):
+    code = f"import sys; sys.version_info = (3, 12, 1); sys.argv[0] = {program!r}; import consensus_lab"
+    ran = subprocess.run([sys.executable, "-c", code], cwd=REPO, capture_output=True, text=True, check=False)
+    assert "needs Python 3.14 or newer, and this is 3.12." in ran.stderr
+    assert (ran.returncode, "Traceback" in ran.stderr) == (exit_code, program == "mine.py")

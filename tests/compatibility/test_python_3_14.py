@@ -10,12 +10,13 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.site.fetching.pyodide import VERSION
 from tests.compatibility.short_set import REPO
 from tests.conftest import missing, needs
 
 pytestmark = pytest.mark.long
 
-PYODIDE = "pyodide@314.0.7"
+PYODIDE = f"pyodide@{VERSION}"
 PLAIN_PYTHON = ("--only-binary=:all:", "--platform=any", "--python-version=3.14.2", "--implementation=py", "--abi=none")
 PACKAGES = ("pytest", "click", "hypothesis", "platformdirs", "polib", "textual")
 TESTS = {

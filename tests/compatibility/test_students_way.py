@@ -21,7 +21,7 @@ from consensus_lab.steps.units import unit_named
 from consensus_lab.zookeeper.teaching.visit.screen import VISITED, VISITED_RULES
 from tests.compatibility.environments import built_wheel, environment
 from tests.compatibility.test_child_pythons import plant_namesakes
-from tests.conftest import NUMBERED, REPO, VERSIONS, missing, needs
+from tests.conftest import REPO, VERSIONS, missing, needs
 from tests.tui.steps.terminal_learner import Learner, take_the_step
 
 pytestmark = pytest.mark.long
@@ -137,7 +137,7 @@ def go_on_and_leave(student: Learner, next_unit: str) -> None:
     student.terminal.keys("q")
 
 
-@pytest.mark.soak(in_ci=[NUMBERED[0]], covering="the oldest Python; test_newest_python.py has the newest")
+@pytest.mark.soak(in_ci=["newest"], covering="the Python that students have; all other tests run on the oldest")
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in(student: Learner, home: Path):
     repair_one_rule(student, "zab", "CommittingLeader")

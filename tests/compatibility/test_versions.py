@@ -1,6 +1,4 @@
-"""Each supported Python runs a short set of tests: one with the lowest versions that pyproject.toml allows, others with
-the tested ones.
-"""
+"""The oldest supported Python runs a short set of tests with the lowest versions that pyproject.toml allows."""
 
 import json
 import re
@@ -35,7 +33,7 @@ def marks(python: str, exercise: Path) -> dict:
 
 @pytest.fixture(scope="module")
 def with_the_lowest(tmp_path_factory: pytest.TempPathFactory) -> str:
-    return environment(tmp_path_factory.mktemp("lowest"), "3.12", *map(lowest, requirements(*EXTRAS)), *TOOLS)
+    return environment(tmp_path_factory.mktemp("lowest"), "3.14", *map(lowest, requirements(*EXTRAS)), *TOOLS)
 
 
 def test_the_screen_and_the_fixtures_work_with_the_lowest_versions(with_the_lowest: str):
@@ -57,13 +55,3 @@ def test_a_wrong_answer_gets_the_same_marks_with_the_lowest_versions(with_the_lo
     assert told == marks(sys.executable, wrong)
     assert told["suspicious"] == []
     assert 0 < told["score"] < told["max_score"]
-
-
-@pytest.mark.soak(in_ci=["the interpreter"], covering="the kernel and the grader; 3.12 runs the whole short set")
-@pytest.mark.parametrize(
-    "tests", [(*OF_THE_INTERPRETER, "-m", "not long"), SHORT_SET], ids=["the interpreter", "commands"]
-)
-def test_the_tested_versions_work_with_python_3_13(tmp_path: Path, tests: tuple[str, ...]):
-    tested = ("--constraint", str(REPO / "constraints.txt"))
-    python = environment(tmp_path, "3.13", *tested, *requirements(*EXTRAS))
-    run_tests(python, {}, *tests)

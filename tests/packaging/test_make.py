@@ -50,13 +50,13 @@ def test_an_old_python_is_refused_with_a_message(tmp_path: Path):
     python_without(tmp_path, "version_info")
     made = make_with_only(tmp_path, "test")
     assert made.returncode != 0
-    assert "No Python 3.11 or newer was found. Install Python from" in made.stderr
+    assert "No Python 3.14 or newer was found. Install Python from" in made.stderr
 
 
 def test_a_newer_python_is_found_and_replaces_an_environment_whose_python_is_gone(tmp_path: Path):
     python_without(tmp_path, "version_info")
-    python_without(tmp_path, "ensurepip", "python3.14")
-    (tmp_path / "bin" / "python3.12").symlink_to(os.path.realpath(sys.executable))
+    python_without(tmp_path, "ensurepip", "python3.15")
+    (tmp_path / "bin" / "python3.14").symlink_to(os.path.realpath(sys.executable))
     python = tmp_path / "venv" / "bin" / "python"
     python.parent.mkdir(parents=True)
     python.symlink_to(tmp_path / "uninstalled")
@@ -68,7 +68,7 @@ def test_a_newer_python_is_found_and_replaces_an_environment_whose_python_is_gon
 def test_a_python_that_was_named_is_not_replaced_by_another(tmp_path: Path):
     made = make("lab", "PYTHON=no-such-python", f"VENV={tmp_path / 'venv'}")
     assert made.returncode != 0
-    assert "'no-such-python' is missing, or older than Python 3.11" in made.stderr
+    assert "'no-such-python' is missing, or older than Python 3.14" in made.stderr
 
 
 @pytest.fixture
@@ -91,7 +91,7 @@ def test_a_changed_constraint_installs_again(installed: str, goal: str):
 
 
 def test_each_interpreter_has_its_own_environment():
-    assert ".venv-python3.13/bin/python -m pytest" in make("--dry-run", "test", "PYTHON=python3.13").stdout
+    assert ".venv-python3.15/bin/python -m pytest" in make("--dry-run", "test", "PYTHON=python3.15").stdout
     assert ".venv/bin/python -m pytest" in make("--dry-run", "test", "PYTHON=/usr/bin/python3").stdout
 
 

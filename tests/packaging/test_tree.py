@@ -21,7 +21,7 @@ REQUIRED = {"pyproject.toml", "README.md", "consensus_lab", "lessons", "tests", 
 """The project's owner has fixed these names."""
 ALLOWED = {
     *("ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "LICENSE"),
-    *("constraints.txt", "Makefile", ".ci", ".github", ".gitignore", ".gitattributes"),
+    *("constraints.txt", "Makefile", ".ci", ".github", ".gitignore", ".gitattributes", ".python-version"),
 }
 LONGEST_FILE = 1_000
 LONGEST_FUNCTION = 50

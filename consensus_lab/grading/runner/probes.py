@@ -23,7 +23,7 @@ TraceFunction = Callable[[FrameType, str, Any], "TraceFunction | None"]
 
 ROOM = 200
 """How deeply calls may be nested inside `little_room`."""
-UNFIT = "not judged: the grader cannot watch your code on Python {version}. Use Python 3.11 to 3.15."
+UNFIT = "not judged: the grader cannot watch your code on Python {version}. Use Python 3.14 or 3.15."
 
 
 @contextmanager

@@ -26,7 +26,7 @@ FONT_PACKAGES = (
     ),
     Package(
         "@fontsource-variable/source-sans-3",
-        "5.3.1",
+        "5.3.2",
         {
             "files/source-sans-3-latin-wght-normal.woff2": Pin(
                 28_872, "19143dca075972bc84e3fd9eab7416dd40cc565dccb2435a044bdfabe060c7d5"

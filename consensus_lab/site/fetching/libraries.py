@@ -21,9 +21,9 @@ LIBRARIES = (
     f"hypothesis=={HYPOTHESIS}",
     "iniconfig==2.3.1",
     "kazoo==2.11.0",
-    "packaging==26.3",
+    "packaging==26.4",
     "pluggy==1.7.0",
-    "pygments==2.21.0",
+    "pygments==2.21.1",
     "pytest==9.2.0",
     "sortedcontainers==2.4.0",
 )
