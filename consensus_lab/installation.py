@@ -49,7 +49,7 @@ def file_of(place: str) -> str:
     """Return the file of the module at this import path without importing it, or an empty text if there is none."""
     try:
         spec = importlib.util.find_spec(place)
-    except (Exception, SystemExit):  # The packages above the module are imported, and they may raise anything.
+    except Exception, SystemExit:  # The packages above the module are imported, and they may raise anything.
         return ""
     if spec is None or spec.origin is None:
         return ""

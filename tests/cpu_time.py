@@ -121,7 +121,7 @@ class TimesFile:
         with self.path.open("a", encoding="utf-8") as file:
             file.write(f"{self.in_all[nodeid]:.2f}\t{self.in_setup[nodeid]:.2f}\t{nodeid}\n")
 
-    def pytest_terminal_summary(self, terminalreporter: "pytest.TerminalReporter") -> None:
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         terminalreporter.line(f"The CPU time of every case is in {self.path}")
 
 
@@ -142,7 +142,7 @@ class Summary:
         if report.when == "call" and "long" not in report.keywords and seconds > MOST_FOR_A_QUICK_TEST:
             self.too_slow[report.nodeid] = seconds
 
-    def pytest_terminal_summary(self, terminalreporter: "pytest.TerminalReporter") -> None:  # pytest 8.0 lacks the name
+    def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:  # pytest 8.0 lacks the name
         if not self.of_folders:
             return
         folders = [*self.of_folders.most_common(), ("in all", self.of_folders.total())]

@@ -220,7 +220,7 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
         gc.freeze()
 
 
-def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter") -> None:  # pytest 8.0 lacks the name
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:  # pytest 8.0 lacks the name
     """Say how to repeat what a soak found."""
     stats, config = terminalreporter.stats, terminalreporter.config
     failed = [report.nodeid for report in (*stats.get("failed", ()), *stats.get("error", ()))]

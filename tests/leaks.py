@@ -235,7 +235,7 @@ def pytest_runtest_teardown(item: pytest.Item) -> None:
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_fixture_setup(fixturedef: "pytest.FixtureDef") -> None:  # pytest 8.0 lacks the name
+def pytest_fixture_setup(fixturedef: pytest.FixtureDef) -> None:  # pytest 8.0 lacks the name
     """A shared fixture may keep a stand-in for as long as it lasts, and the next test must not be blamed for that."""
     if fixturedef.scope != "function":
         current_attributes.cache_clear()

@@ -38,7 +38,7 @@ def require_test_tools() -> None:
         raise pytest.UsageError(advice(", ".join(absent)))
 
 
-if sys.version_info < (3, 14):  # noqa: UP036 - An older Python could not even import conftest.py.
+if sys.version_info < (3, 14):  # An older Python could not even import conftest.py.
     stop_for_lack_of("Python 3.14 or newer")
 if int(pytest.__version__.partition(".")[0]) < 8:
     stop_for_lack_of("pytest 8 or newer")

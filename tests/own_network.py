@@ -9,11 +9,8 @@ import subprocess
 import sys
 from collections.abc import Callable
 from pathlib import Path
-from typing import ParamSpec
 
 import pytest
-
-Arguments = ParamSpec("Arguments")
 
 INSIDE = "TEST_HAS_OWN_NETWORK"
 HOSTS = ("10.0.0.1", "10.0.0.2", "10.0.0.3")
@@ -22,7 +19,7 @@ SETUP = " && ".join(["ip link set lo up", *(f"ip address add {host}/32 dev lo" f
 ENTER = ("unshare", "--map-root-user", "--net", "sh", "-c", SETUP, "sh")
 
 
-def in_own_network(test: Callable[Arguments, None]) -> Callable[Arguments, None]:
+def in_own_network[**Arguments](test: Callable[Arguments, None]) -> Callable[Arguments, None]:
     """Let another pytest, in a new namespace, run this test."""
 
     @functools.wraps(test)

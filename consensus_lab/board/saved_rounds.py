@@ -45,7 +45,7 @@ def _without_times(deck: Deck) -> list[WorldStep]:
                 step = world.step(original.choice)
                 steps.append(step)
                 world = step.world
-    except (Impossible, RuleFailed, TimeLimit):
+    except Impossible, RuleFailed, TimeLimit:
         return []
     return steps
 

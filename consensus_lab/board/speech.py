@@ -43,7 +43,7 @@ def token_of(message: Any, name: str, label: str) -> Chip:
         return _default_token(name, label)
     try:
         check_chip(token)
-    except (TypeError, ValueError):
+    except TypeError, ValueError:
         return _default_token(name, label)
     return token
 

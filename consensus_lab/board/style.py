@@ -115,7 +115,7 @@ def _style_with_stand_ins(cast: Cast) -> Style:
     """The protocol's first board, for the one node of this cast that runs its rules."""
     try:
         real_node = OneRealNode(cast)
-    except (BadInput, KeyError, ValueError):  # the cast was put together by hand, and cannot be made again
+    except BadInput, KeyError, ValueError:  # the cast was put together by hand, and cannot be made again
         return Style({"state": default_board})
     usual = style_of(real_node.whole_cast)
     first_board = next(iter(usual.boards.values()))

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.presentation.picture import (
@@ -38,7 +38,6 @@ BLANK_TOKEN = Chip()
 
 Part = Brace | Chip | Column | Group | Limit | Phases | Tally | Thought
 """The parts of a board that may have a topic."""
-SomePart = TypeVar("SomePart", bound=Part)
 
 
 class Topics(NamedTuple):
@@ -65,7 +64,7 @@ class Topics(NamedTuple):
             return True
         return self.has(NAMES) and self.has(name)
 
-    def keep(self, part: SomePart | None) -> SomePart | None:
+    def keep[SomePart: Part](self, part: SomePart | None) -> SomePart | None:
         """The part if it is shown, and otherwise None."""
         return part if part is not None and self.has(part.topic) else None
 

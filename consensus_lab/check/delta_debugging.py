@@ -8,9 +8,6 @@ decides what it means to leave something out. `fuzz.shortening` uses this for th
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
-
-T = TypeVar("T")
 
 
 def halving(length: Callable[[], int]) -> Iterator[int]:
@@ -26,7 +23,7 @@ def halving(length: Callable[[], int]) -> Iterator[int]:
         yield size
 
 
-def try_without_each(
+def try_without_each[T](
     items: Sequence[T], leave_out: Callable[[Sequence[T]], bool], size: int = 1, *, from_the_end: bool = False
 ) -> bool:
     """Call `leave_out` with each chunk of `size` items. Return whether any call succeeded.

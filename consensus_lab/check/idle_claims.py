@@ -487,7 +487,7 @@ def _syntax_nodes_of(function: object) -> list[ast.AST]:
     try:
         source = textwrap.dedent(inspect.getsource(function.__code__))
         return list(ast.walk(ast.parse(source)))
-    except (OSError, SyntaxError):
+    except OSError, SyntaxError:
         return []
 
 

@@ -41,7 +41,7 @@ from types import (
     SimpleNamespace,
     UnionType,
 )
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.failure import is_users_file
@@ -363,7 +363,6 @@ def _is_worth_guarding(value: Any) -> bool:
 # state. A rule that counts its attempts there seems to come back to the same state, so the search never gets to the
 # last attempt. Lint finds the plain cases in the source, but not a change behind a helper function.
 
-T = TypeVar("T")
 
 CHANGES = (
     "{node} changes {name}, which is shared by all nodes and invisible to a search. Keep it in a field, or in a "
@@ -414,7 +413,7 @@ def _is_unchanged(first: Any, present: Any) -> bool:
     if type(first) is not type(present):
         return False
     if type(first) is tuple:
-        return len(first) == len(present) and all(map(_is_unchanged, first, present))
+        return len(first) == len(present) and all(map(_is_unchanged, first, present, strict=False))
     return is_same_state(first, present)
 
 
@@ -461,15 +460,15 @@ class Snapshot:
             self._sized.append(attributes)
 
     def _contents(self) -> Iterator[Any]:
-        return chain(map(call, self._getters, self._arguments), chain.from_iterable(self._containers))
+        return chain(map(call, self._getters, self._arguments, strict=False), chain.from_iterable(self._containers))
 
     def is_current(self) -> bool:
         """Whether every object is exactly as it was."""
         if list(map(len, self._sized)) != self._sizes:
             return False
         try:
-            is_identical = all(map(is_, self._contents(), self._first_contents))
-        except (KeyError, AttributeError):  # an attribute has been deleted
+            is_identical = all(map(is_, self._contents(), self._first_contents, strict=False))
+        except KeyError, AttributeError:  # an attribute has been deleted
             return False
         return is_identical and not any(map(Watched.change, self._read_slowly))
 
@@ -500,7 +499,7 @@ class SharedChanges:
         """Return whether a `functools.cache` has a new result. That may be a mutable object, which must be watched."""
         return any(function.cache_info().misses != misses for function, misses in self._caches)
 
-    def during(self, node: Address, step: Callable[[], T], *inputs: Any) -> T:
+    def during[T](self, node: Address, step: Callable[[], T], *inputs: Any) -> T:
         """Call `step`, which runs a rule of this node, and return its result. Set `found` if it changes a variable.
 
         `inputs` are the node's process before the step, and the message or timer that it handles.

@@ -119,7 +119,7 @@ class WalkShortener:
                 can_end_here = error is not None and error.choice == trail[-1]
             else:
                 can_end_here = not self._claim.when_quiescent or self._space.quiescent(state)
-        except (RuleRaised, LimitReached):  # The search would have ended at an earlier step.
+        except RuleRaised, LimitReached:  # The search would have ended at an earlier step.
             return None
         return replace(self._walk, state=state, trail=tuple(trail), failure=failure) if can_end_here else None
 

@@ -270,7 +270,7 @@ def _reporting_code(code: CodeType, file: str) -> ReportingCode:
             return unchanged
         reporting = AddReporting(function)  # changes `tree` in place
         return ReportingCode(_compile_function(tree, code), reporting.tests, reporting.comparisons)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return unchanged
 
 

@@ -115,11 +115,10 @@ def all_commands() -> dict[str, str]:
 
 def _load_command(name: str) -> click.Command | None:
     """Import the command with this name, which is ours or a subject's. Return None if there is no such command."""
-    command: click.Command
     is_ours = any(name in commands for commands in HEADINGS.values())
     if is_ours:
-        command = importlib.import_module(f"{__name__}.{name}").command
-        return command
+        our_command: click.Command = importlib.import_module(f"{__name__}.{name}").command
+        return our_command
 
     from consensus_lab.cli.subject_commands import subject_commands
 
@@ -127,7 +126,7 @@ def _load_command(name: str) -> click.Command | None:
     if declaration is None:
         return None
     module = importlib.import_module(declaration.module)
-    command = getattr(module, declaration.attribute)
+    command: click.Command = getattr(module, declaration.attribute)
     return command
 
 
@@ -218,7 +217,7 @@ class LazyGroup(click.Group):
         choose()  # selects the user's language
         try:
             return self._invoke_and_flush(ctx)
-        except (KeyboardInterrupt, click.Abort):  # Click raises Abort for Ctrl-C at a prompt.
+        except KeyboardInterrupt, click.Abort:  # Click raises Abort for Ctrl-C at a prompt.
             click.echo("\nconsensus-lab: interrupted", err=True)
             ctx.exit(ExitCode.INTERRUPTED)
         except OSError as error:
@@ -228,7 +227,7 @@ class LazyGroup(click.Group):
             fail(f"{error.filename or 'standard output'}: {error.strerror or error}")
         except BadInput as error:
             fail(str(error), ExitCode.BAD_INPUT)
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             raise  # Let these pass at once. The next clause would also catch them, and it has a slow import.
         except BaseException as error:
             # Our time limit stops a user's endless loop with a BaseException. If this is one, say where the loop was.

@@ -7,7 +7,7 @@ import math
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any
 
 import click
 from click.shell_completion import CompletionItem
@@ -20,8 +20,6 @@ from consensus_lab.scenarios.user_files import MOST_DIGITS
 if TYPE_CHECKING:
     from consensus_lab.classroom.class_list import Student
     from consensus_lab.work.assignments import Assignment
-
-Function = TypeVar("Function", bound=Callable[..., Any])
 
 
 class EncodingName(click.types.StringParamType):
@@ -112,7 +110,7 @@ FOLDER = click.Path(file_okay=False, path_type=Path)
 EXISTING_FILE = click.Path(exists=True, dir_okay=False, path_type=Path)
 
 
-def together(*options: Callable[[Any], Any]) -> Callable[[Function], Function]:
+def together[Function: Callable[..., Any]](*options: Callable[[Any], Any]) -> Callable[[Function], Function]:
     """Combine the decorators of several options into one. The options keep their order in the help text."""
 
     def add_options(function: Function) -> Function:

@@ -178,9 +178,9 @@ def grade_lesson(workbook: Workbook, typed: str, options: dict[str, Any], start:
             workers = usable_cores(options["workers"])
             report = grade_stages(workbook, printer, workers=workers, strict=is_for_credit, **limits)
     else:
-        settings = limits | {"coverage": options["coverage"], "tests": tests, "strict": is_for_credit}
+        settings: dict[str, Any] = {"coverage": options["coverage"], "tests": tests, "strict": is_for_credit}
         with ProgressLine(with_time=False) as progress:  # The tests differ too much in length for an estimate.
-            report = grade(workbook, start=start, follow=progress.show, **settings)
+            report = grade(workbook, start=start, follow=progress.show, **limits, **settings)
     report = report if strict is False else report.own_work()  # Only --lenient gives points for calling our solution.
     storage_error = "" if own_tests else Folders.of_user().remember_grading(workbook, report)
     write_reports(report, options["reports"], None if prints_json else options["json_file"], strict)

@@ -63,7 +63,7 @@ class PredictionQuiz:
                 quiz = previous
             else:
                 quiz = cls(book, exercise, [Question(story, story.outcome()) for story in stories])
-        except (BadInput, AssertionError, ValueError):
+        except BadInput, AssertionError, ValueError:
             return None  # The file is missing, or a story has a mistake. The grading will report that.
 
         if quiz is not previous or choices != quiz.choices:

@@ -116,7 +116,7 @@ def _instead_of_raising(reference_world: World, raised: RuleFailed, has_users_ba
         return None
     try:
         step = reference_world.step(*raised.pick)
-    except (Impossible, RuleFailed):
+    except Impossible, RuleFailed:
         return None
     yours = tr("does not terminate") if raised.never_ends else tr("raises {kind}", kind=type(raised.__cause__).__name__)
 

@@ -379,7 +379,7 @@ class SimulatedRun:
         steps: list[WorldStep] = []
         try:
             steps.extend(replace(self, picks=failed.picks[:-1]).steps())  # keeps the steps that precede an error
-        except (TimeLimit, MemoryError, RuleFailed):
+        except TimeLimit, MemoryError, RuleFailed:
             # A growing field makes the earlier steps slow, too, and a class that was stopped once gets less time.
             return outgrown(cause or error, self._finding(steps))
         if not isinstance(error, RuleRaised):

@@ -123,5 +123,5 @@ def failure_from_json(data: Any) -> Failure | None:
             trace, step = untrusted.run
             parts["run"] = SavedRun(str(trace), int(step))
         return Failure(str(untrusted.reason), has_raised=bool(untrusted.has_raised), **parts)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None

@@ -275,7 +275,7 @@ class Grading:
             # These are remarks for the teacher on lines that use the grader's internals.
             source = python_source(loadable.exercise.read_bytes())
             self._suspicious = reaches_in(source, book.lesson.read("exercise.py"))
-        except (SyntaxError, ValueError):
+        except SyntaxError, ValueError:
             self._suspicious = []
 
     def run(self, template: ChildProcesses, control_orders: Orders | None) -> ChildProcesses:

@@ -55,7 +55,7 @@ def _function_in(file: Path, qualified_name: str) -> Function | None:
     """Find a function such as ``Voter.vote``. As in Python, the last definition of a name counts."""
     try:
         statements = parse(read_text(file)).body
-    except (BadInput, SyntaxError, ValueError):
+    except BadInput, SyntaxError, ValueError:
         return None
     found = None
     for name in qualified_name.split("."):

@@ -320,7 +320,7 @@ def _stories_and_turns_in(file: Path) -> list[str]:
     """The stories and turns that steps.toml or a turn names, as far as they are files in the same folder."""
     try:
         table = tomllib.loads(read_text(file))
-    except (BadInput, ValueError, RecursionError):
+    except BadInput, ValueError, RecursionError:
         return []  # Whoever reads the file in earnest reports its mistake.
     steps = table.get("step")
     tables = steps if isinstance(steps, list) else [table]

@@ -520,7 +520,7 @@ def offered_lessons() -> tuple[Lesson, ...]:
     for package in offered(LESSONS).values():
         try:
             spec = importlib.util.find_spec(package)
-        except (Exception, SystemExit):
+        except Exception, SystemExit:
             continue  # `find_spec` imports the parent packages. A broken one must not hide the other lessons.
         if spec is not None:
             for folder in spec.submodule_search_locations or ():

@@ -10,7 +10,6 @@ import traceback
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from inspect import unwrap
-from typing import TypeVar
 
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.grading.findings import Finding, NeverEnds, NotWritten
@@ -22,8 +21,6 @@ from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded
-
-Puzzle = TypeVar("Puzzle")  # a `Story`, or a `schedules.Game`
 
 
 @dataclass(frozen=True)
@@ -128,7 +125,7 @@ def foretold(prediction: Prediction, story: Story) -> World:
     return last_world
 
 
-def answer_to(method: Callable[[Puzzle], object], puzzle: Puzzle, finding: Finding) -> str:
+def answer_to[Puzzle](method: Callable[[Puzzle], object], puzzle: Puzzle, finding: Finding) -> str:
     """Call a student's method with a story to predict or a game to win, and return the text that it answers.
 
     Raises Refuted if the method raises an error or does not return text, and NotWritten if it is not written yet. The

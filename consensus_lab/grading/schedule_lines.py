@@ -45,7 +45,7 @@ def _line_numbers(choices: list[str], file: Path) -> list[int]:
     try:
         source = read_text(file)
         module = parse(source)
-    except (BadInput, SyntaxError, ValueError):
+    except BadInput, SyntaxError, ValueError:
         return []
     candidates = []
     for node in ast.walk(module):

@@ -412,7 +412,7 @@ class Workbook:
                     code += "".join(imported_texts(f"{star_imports}\n{code}", modules.get).values())
                 checksums[name] = _checksum(code.encode())
             return checksums
-        except (OSError, SyntaxError, ValueError, RecursionError, MemoryError):
+        except OSError, SyntaxError, ValueError, RecursionError, MemoryError:
             return {}
 
     @property
@@ -755,7 +755,7 @@ def _exercises_of_steps(lesson: Lesson) -> list[str]:
         steps = tomllib.loads(lesson.read(STEPS))["step"]
         main_steps_first = sorted(steps, key=lambda step: bool(step.get("further")))
         return list(dict.fromkeys(step["exercise"] for step in main_steps_first if "exercise" in step))
-    except (ValueError, LookupError, TypeError, AttributeError):
+    except ValueError, LookupError, TypeError, AttributeError:
         return []
 
 

@@ -151,7 +151,7 @@ def leads(process: Process) -> bool:
     """Whether a process believes that it leads. False if a user's property `leads` raises."""
     try:
         return bool(process.leads)
-    except (Exception, TimeLimit):
+    except Exception, TimeLimit:
         return False
 
 

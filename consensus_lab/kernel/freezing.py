@@ -62,7 +62,7 @@ def freeze(value: Any) -> Hashable:
     """Return a hashable form of the value. Values of different types never have equal forms. Raises Unfreezable."""
     value_type = type(value)
     if value_type in PLAIN:
-        return value_type, value
+        return value_type, value  # type: ignore[return-value]
     cached = frozen_forms.get(id(value))
     if cached is not None:
         return cached[1]
@@ -75,8 +75,8 @@ def freeze(value: Any) -> Hashable:
     if value_type not in MUTABLE and is_immutable(value):
         if len(frozen_forms) >= MOST_CACHED:
             frozen_forms.clear()
-        frozen_forms[id(value)] = (value, frozen)
-    return frozen
+        frozen_forms[id(value)] = (value, frozen)  # type: ignore[assignment]
+    return frozen  # type: ignore[return-value]
 
 
 def _freeze_object(value: Any) -> Hashable:
@@ -86,7 +86,7 @@ def _freeze_object(value: Any) -> Hashable:
         if layout.base is frozenset:
             return _freeze_set(parts)
         # This is `freeze(part)` for each field. Most fields are numbers or strings, so their case is inlined for speed.
-        return tuple([(type(part), part) if type(part) in PLAIN else freeze(part) for part in parts])
+        return tuple([(type(part), part) if type(part) in PLAIN else freeze(part) for part in parts])  # type: ignore[return-value]
     if isinstance(value, Enum):
         return value._name_ or repr(value._value_)  # a combination of flags may have no name
     if type(value) in ATOMS or is_code(value):
@@ -217,7 +217,7 @@ class StateFreezer:
         value_type = type(value)
         if value_type in MUTABLE:
             if not value:
-                return (value_type,)
+                return (value_type,)  # type: ignore[return-value]
             if len(value) > MOST_ELEMENTS:
                 raise TooLarge.of(value)
             if value_type is list:
@@ -228,7 +228,7 @@ class StateFreezer:
                 return dict, self._sequence(value), self._sequence(value.values())
         layout = layout_of(value_type)
         items = None if layout.base is object else self._items(value, layout)
-        return value_type, items, self._attributes(layout.attributes(value))
+        return value_type, items, self._attributes(layout.attributes(value))  # type: ignore[return-value]
 
     def _items(self, value: Any, layout: Layout) -> Hashable:
         items = list(layout.storage.items(value))

@@ -11,7 +11,7 @@ import traceback
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import update_wrapper
-from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple, ParamSpec, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Concatenate, NamedTuple, Protocol
 
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address
@@ -20,10 +20,6 @@ from consensus_lab.language.sentences import tr, translated
 
 if TYPE_CHECKING:
     from consensus_lab.kernel.cast import Cast
-
-
-T = TypeVar("T")
-About = ParamSpec("About")  # the arguments of a `summary` after the view, such as the node that it is about
 
 
 class Decision(NamedTuple):
@@ -108,7 +104,7 @@ class View(Protocol):
     def timeouts(self) -> int:
         """The number of timers that have fired so far."""
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """The value of ``summary(view, *about)``, which the view may cache. See `summary`."""
 
 
@@ -234,7 +230,7 @@ def invariant(
     return lambda check: Invariant(name, sentence, check, of_a_majority, failure, formerly)
 
 
-def summary(work_out: Callable[Concatenate[View, About], T]) -> Callable[Concatenate[View, About], T]:
+def summary[**About, T](work_out: Callable[Concatenate[View, About], T]) -> Callable[Concatenate[View, About], T]:
     """Turn a function of a view into a summary, which several invariants can share and a view can cache.
 
     A typical summary is the set of votes on one node's disk. The fuzzer rechecks an invariant only when one of the

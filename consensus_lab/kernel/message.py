@@ -9,23 +9,20 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import wraps
-from typing import Any, ParamSpec, TypeVar, cast, dataclass_transform
+from typing import Any, cast, dataclass_transform
 
 Address = str
 """The name of a node, such as ``"p1"``. Addresses are compared and sorted as strings."""
 
-T = TypeVar("T")
-Parts = ParamSpec("Parts")
-
 
 @dataclass_transform(frozen_default=True)
-def message(cls: type[T]) -> type[T]:
+def message[T](cls: type[T]) -> type[T]:
     """Turn a class into a message, which is a frozen dataclass with slots. Records and timers are also messages."""
     return value(cls)
 
 
 @dataclass_transform(frozen_default=True)
-def value(cls: type[T]) -> type[T]:
+def value[T](cls: type[T]) -> type[T]:
     """Make a class a frozen dataclass with slots and a fast `__init__`."""
     defined_by_author = set(vars(cls))  # noted first, because `dataclass` adds methods of its own
     frozen_class = dataclass(frozen=True, slots=True)(cls)
@@ -84,7 +81,7 @@ def _install_fast_init(cls: Any) -> None:
     cls.__init__.__defaults__ = usual_init.__defaults__
 
 
-def maker(kind: Callable[Parts, T]) -> Callable[Parts, T]:
+def maker[**Parts, T](kind: Callable[Parts, T]) -> Callable[Parts, T]:
     """Return a function that makes the same objects as this message class, in half of the time.
 
     The simulator makes about ten such objects in each step. Filling a frozen object takes a call for each slot, while

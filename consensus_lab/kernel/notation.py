@@ -299,9 +299,9 @@ def parse(text: str, words: Vocabulary) -> Any:
     refusal = f"cannot read {cited(text.strip())}"
     try:
         tree = ast.parse(text.strip(), mode="eval")
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         raise ValueError(f"{refusal}: a message is written Name(field=value, ...)") from None
-    except (RecursionError, MemoryError):
+    except RecursionError, MemoryError:
         raise ValueError(f"{refusal}: it is nested too deeply") from None
     try:
         return _Reader(words).read(tree.body)
@@ -404,7 +404,7 @@ def means(text: str, value: Any) -> bool:
 def _syntax_tree(text: str) -> ast.expr | None:
     try:
         return ast.parse(text.replace("∅", "None"), mode="eval").body
-    except (SyntaxError, ValueError, RecursionError, MemoryError):
+    except SyntaxError, ValueError, RecursionError, MemoryError:
         return None
 
 
@@ -418,7 +418,7 @@ def _fits(tree: ast.expr, value: Any) -> bool:
         case ast.Call(func=ast.Name(id=name), args=arguments, keywords=keywords):
             return name == type(value).__name__ and _fields_fit(arguments, keywords, value)
         case ast.Tuple(elts=items) | ast.List(elts=items) if isinstance(value, tuple | list):
-            return len(items) == len(value) and all(map(_fits, items, value))
+            return len(items) == len(value) and all(map(_fits, items, value, strict=False))
         case ast.Set(elts=items) if isinstance(value, Set):
             return len(items) == len(value) and all(_fits_any(item, value) for item in items)
     # Anything else, such as a number or a quoted string, is compared by its text.
@@ -451,6 +451,6 @@ def _fields_fit(arguments: list[ast.expr], keywords: list[ast.keyword], value: A
     if not has_fields(value) or len(arguments) > len(fields_by_name):
         return False
     # In `Vote(2, candidate=s1)`, the 2 must fit the first field, and s1 must fit the field `candidate`.
-    if not all(map(_fits, arguments, fields_by_name.values())):
+    if not all(map(_fits, arguments, fields_by_name.values(), strict=False)):
         return False
     return all(field.arg in fields_by_name and _fits(field.value, fields_by_name[str(field.arg)]) for field in keywords)

@@ -15,17 +15,17 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import MISSING, dataclass, fields
 from functools import cache
-from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from consensus_lab.kernel.context import Context, Rule
 from consensus_lab.kernel.copying import copy_object
 from consensus_lab.kernel.display import Awaited, Listing, Outline
 from consensus_lab.kernel.state import UnsupportedState, found_in, is_helper, is_users_class, slots_of
 
-Handler = TypeVar("Handler", bound=Callable[..., None])
 
-
-def upon(kind: type | tuple[type, ...], *, when: Any = ()) -> Callable[[Handler], Handler]:
+def upon[Handler: Callable[..., None]](
+    kind: type | tuple[type, ...], *, when: Any = ()
+) -> Callable[[Handler], Handler]:
     """Make a method the rule for messages of `kind` in the state `when`. Either argument may also be a tuple."""
     message_types = kind if isinstance(kind, tuple) else (kind,)
     states = when if isinstance(when, tuple) else (when,)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel.cast import Cast, cast_words, protocol_reference
 from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Note, Send, SetTimer
@@ -28,12 +28,9 @@ SECOND = 1_000_000
 NO_RULE = ("", "no rule", "_application_begins")
 """The values of `Step.rule` if no rule of the protocol ran. The last is a stand-in rule that does nothing."""
 
-WorldT = TypeVar("WorldT")
-ChoiceT = TypeVar("ChoiceT")
-
 
 @value
-class Step(Generic[ChoiceT, WorldT]):
+class Step[ChoiceT, WorldT]:
     """One step: the choice, the rule that ran, the effects that it asked for, and the world afterwards."""
 
     choice: ChoiceT
@@ -63,7 +60,7 @@ class Step(Generic[ChoiceT, WorldT]):
         return f"{self.rule}: {effects}".removesuffix(": ")
 
 
-class Trace(tuple[Step[ChoiceT, WorldT], ...]):
+class Trace[ChoiceT, WorldT](tuple[Step[ChoiceT, WorldT], ...]):
     """Steps in order, without the world before the first."""
 
     def text(self, header: Header, captions: dict[int, list[str]] | None = None) -> str:

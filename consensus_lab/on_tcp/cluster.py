@@ -24,7 +24,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any, NamedTuple, NoReturn, Self, TypeVar
+from typing import Any, NamedTuple, NoReturn, Self
 
 from consensus_lab.installation import python_command
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Invariant, Violation
@@ -442,7 +442,6 @@ class RetryingClient:
 
 # -- what invariants see of a stopped cluster --------------------------------------------------------------------------
 
-T = TypeVar("T")
 UNSEEN = {
     "processes": "the state of its processes",
     "chronicle": "the order of decisions on different nodes",
@@ -472,7 +471,7 @@ class Aftermath:
         """Return the durable records of a node."""
         return self.journals.get(address, ())
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """Call a helper function that several invariants share. Other views cache its result, but this one does not."""
         return summary(self, *about)
 

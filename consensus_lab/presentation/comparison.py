@@ -255,7 +255,7 @@ def comparison_from_json(data: Any) -> Comparison | None:
         code_path = _read_path(rest[0]) if rest else CodePath()
         sections = tuple(map(_read_section, rest[1])) if len(rest) > 1 else ()
         return Comparison(str(subject), *panels, str(reason), bool(is_whole_run), code_path, sections)
-    except (TypeError, ValueError, OverflowError):
+    except TypeError, ValueError, OverflowError:
         return None
 
 

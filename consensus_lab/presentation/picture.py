@@ -138,7 +138,7 @@ class Grid(NamedTuple):
     title: str = ""  # what the heads of the columns are, such as "log index" or "what p2 knows"
     groups: tuple[Group, ...] = ()
     limit: Limit | None = None
-    in_fact: "Grid | None" = None  # the true table, if this one shows only what one node knows
+    in_fact: Grid | None = None  # the true table, if this one shows only what one node knows
     # The keys of columns at the right that only accompany the others. With details, they give way if room is short.
     asides: tuple[Any, ...] = ()
     lacks_earlier: bool = False  # whether columns may be missing at the left, so that the hidden ones cannot be counted
@@ -153,7 +153,7 @@ class Content(NamedTuple):
     template: str = "{}"  # the words around the value, such as "load {}"
     remarks: tuple[str, ...] = ()
 
-    def in_words(self, before: "Content | None" = None) -> str:
+    def in_words(self, before: Content | None = None) -> str:
         """The detail of the item. If it had another version `before`, that reads ``'3' → '4', version 0 → 1``."""
         value = self.value
         version = "" if self.version is None else str(self.version)

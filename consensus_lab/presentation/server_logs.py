@@ -115,7 +115,7 @@ def fields_on_disk(view: View, server: Address) -> Fields:
     """The state with which a server would restart now. Empty if that would fail."""
     try:
         return all_fields(restored(view, server))
-    except (Exception, TimeLimit):  # a student's `restore` may raise
+    except Exception, TimeLimit:  # a student's `restore` may raise
         return {}
 
 

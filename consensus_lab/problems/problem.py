@@ -1,10 +1,13 @@
-"""A problem for a sheet, and the simulated run from which its right answers are read."""
+"""A problem for a sheet, and the simulated run from which its right answers are read.
+
+A *kind* of problem is a function that draws such problems at random.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from copy import copy
 from random import Random
 from types import MappingProxyType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.catalogue import words_of
@@ -15,8 +18,6 @@ from consensus_lab.sim.pickers import Seeded
 
 Table = Sequence[Sequence[object]]
 """Rows of cells. The first row has the headings."""
-Draw = TypeVar("Draw", bound=Callable[..., object])
-"""A function that draws problems at random. Such a function is called a kind of problem."""
 
 EDITION = 7
 """The current version of the rules by which a seed becomes a sheet. It increases only when a sheet or its key changes.
@@ -73,7 +74,7 @@ class Run(Stage):
         """Return the current state of a node's process, as in ``run["s1"].log``."""
         return self.world.processes[node]
 
-    def fork(self) -> "Run":
+    def fork(self) -> Run:
         """Return a copy that can go on differently. Both share the picker, so neither may `wait` afterward."""
         twin = copy(self)  # A world is immutable, so only the lists need copies of their own.
         twin.steps = list(self.steps)
@@ -156,7 +157,7 @@ class Problem(NamedTuple):
     # If the answer is a schedule: what each wrong schedule does. The key "" stands for all that are not listed.
     outcomes: Mapping[str, str] = MappingProxyType({})
     # If this problem combines several small ones as "Case 1", "Case 2" and so on: those problems. See `in_cases`.
-    cases: Sequence["Problem"] = ()
+    cases: Sequence[Problem] = ()
     # The branches of the rule that decide the right answer. Students never see these names. See `balanced`.
     branches: Collection[str] = ()
 
@@ -178,7 +179,7 @@ class Problem(NamedTuple):
         return bool(self.uncaught) or self.accepts(self.options)
 
     @property
-    def parts(self) -> Sequence["Problem"]:
+    def parts(self) -> Sequence[Problem]:
         """The small problems (cases) that this one combines, or else just itself. Each has its own run and answer."""
         return self.cases or [self]
 
@@ -196,7 +197,7 @@ class Problem(NamedTuple):
 # -- decorators for kinds of problems ----------------------------------------------------------------------------------
 
 
-def balanced(*branches: str, cases: int = 1) -> Callable[[Draw], Draw]:
+def balanced[Draw: Callable[..., object]](*branches: str, cases: int = 1) -> Callable[[Draw], Draw]:
     """Name the branches of the rule that a kind asks about, so that each gets its share of the problems.
 
     A kind is a function that generates problems. Each of its draws says in `Problem.branches` which branches decide its
@@ -216,7 +217,7 @@ def balanced(*branches: str, cases: int = 1) -> Callable[[Draw], Draw]:
     return mark
 
 
-def uneven(kind: Draw) -> Draw:
+def uneven[Draw: Callable[..., object]](kind: Draw) -> Draw:
     """Mark a kind where chance favours one answer. Several problems are drawn, and each answer is equally likely.
 
     A kind is a function that generates problems. Without this mark, a student could score by guessing its most frequent
@@ -226,7 +227,7 @@ def uneven(kind: Draw) -> Draw:
     return kind
 
 
-def in_cases(kind: Draw) -> Draw:
+def in_cases[Draw: Callable[..., object]](kind: Draw) -> Draw:
     """Mark a generator of problems (a kind) so that a sheet shows three of its problems side by side, as cases.
 
     Use this if no single problem can expose all misconceptions. In Paxos, for example, counting votes across ballots
@@ -237,7 +238,7 @@ def in_cases(kind: Draw) -> Draw:
     return kind
 
 
-def asks_for_schedule(kind: Draw) -> Draw:
+def asks_for_schedule[Draw: Callable[..., object]](kind: Draw) -> Draw:
     """Mark a generator of problems that have `outcomes`, so that ``problems --list`` can point it out."""
     ASKING_FOR_SCHEDULE.add(kind)
     return kind

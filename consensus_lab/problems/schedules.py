@@ -7,19 +7,15 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from random import Random
 from string import ascii_uppercase
-from typing import TypeVar
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.problem import Run, Table
-
-Step = TypeVar("Step")
-"""Whatever a kind of problem uses to describe one step."""
 
 MOST_RIGHT_SCHEDULES = 4
 """A problem with more right answers would be tedious to mark on paper."""
 
 
-def with_random_letters(rng: Random, steps: Sequence[Step]) -> dict[str, Step]:
+def with_random_letters[Step](rng: Random, steps: Sequence[Step]) -> dict[str, Step]:
     """Give each step a letter that says nothing about its place. The result keeps the order of the steps."""
     letters = rng.sample(ascii_uppercase[: len(steps)], len(steps))
     return dict(zip(letters, steps, strict=True))
@@ -31,7 +27,7 @@ def table_of_steps(steps: Mapping[str, object], first_heading: str = "") -> Tabl
     return [(first_heading or tr("Letter"), tr("What happens")), *rows]
 
 
-def play_every_schedule(
+def play_every_schedule[Step](
     start: Run,
     steps: Mapping[str, Step],
     play: Callable[[Run, Step], None],

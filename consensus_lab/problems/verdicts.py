@@ -51,7 +51,7 @@ def _read_results(file: Path) -> tuple[list[str], dict[str, str]]:
     text = read_text(file)
     try:
         results = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         results = None
     match results:
         case {"format": version, "right": list(right), "outcomes": dict(outcomes)} if version == FORMAT:

@@ -8,18 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from functools import wraps
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.kernel import Address, Decision, Invariant, View, summary
 from consensus_lab.kernel.invariant import Check
-
-Role = TypeVar("Role")
 
 NodeCheck = Callable[[View, Address], str | None]
 """A check of one node. It returns None if all is well, or else says what is wrong."""
 
 
-def running(view: View, kind: type[Role]) -> dict[Address, Role]:
+def running[Role](view: View, kind: type[Role]) -> dict[Address, Role]:
     """Return the processes of the class `kind` that are up, by address."""
     return {
         address: process
@@ -28,7 +26,7 @@ def running(view: View, kind: type[Role]) -> dict[Address, Role]:
     }
 
 
-def initial_processes(view: View, kind: type[Role]) -> dict[Address, Role]:
+def initial_processes[Role](view: View, kind: type[Role]) -> dict[Address, Role]:
     """Return all processes of the class `kind` in their initial state, by address.
 
     They come from the cast, so the result includes the nodes that are down.
@@ -40,7 +38,7 @@ def initial_processes(view: View, kind: type[Role]) -> dict[Address, Role]:
     }
 
 
-def first_initial_process(view: View, kind: type[Role]) -> Role:
+def first_initial_process[Role](view: View, kind: type[Role]) -> Role:
     """Return the cast's first process of the class `kind`, in its initial state.
 
     Use it to read configuration that all those processes share, such as the quorum.
@@ -113,7 +111,7 @@ def each_node(kind: type) -> Callable[[NodeCheck], Check]:
     return decorate
 
 
-def each_running(
+def each_running[Role](
     kind: type[Role],
 ) -> Callable[[Callable[[View, Address, Role], str | None]], Check]:
     """Like `each_node`, but skip the nodes that are down.

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager, redirect_stdout
 from contextvars import ContextVar
 from types import FrameType
-from typing import Any, NamedTuple, TextIO, TypeVar
+from typing import Any, NamedTuple, TextIO
 
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.language.sentences import tr
@@ -18,7 +18,6 @@ from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim import World
 from consensus_lab.sim.printing import Printed, node_of
 
-T = TypeVar("T")
 MOST_EARLIER = 6
 """At most this many earlier steps are suggested as other places to stop."""
 own_steps: ContextVar[Callable[[], tuple[int, str] | None]] = ContextVar("own_steps", default=lambda: None)
@@ -51,7 +50,7 @@ def unnoticed() -> Iterator[None]:
         Printed.echo = previous_echo
 
 
-def debugged(
+def debugged[T](
     play: Callable[[], T],
     is_own: Callable[[str], bool] | None = None,
     step: int | None = None,
@@ -90,7 +89,7 @@ def debugged(
         Printed.echo = None
 
 
-def _choose_call(
+def _choose_call[T](
     play: Callable[[], T],
     is_own: Callable[[str], bool],
     step: int | None,
@@ -157,7 +156,7 @@ def _explain_stop(calls: list[RuleCall], stop: RuleCall, wanted_step: int | None
         print(tr("Your code does not run in step {step}, so the debugger stops earlier.", step=wanted_step))
 
 
-def _play_and_report_calls(
+def _play_and_report_calls[T](
     play: Callable[[], T], is_own: Callable[[str], bool], report: Callable[[FrameType], object]
 ) -> T:
     """Call `play`, and call `report` whenever the library calls a function in a file for which `is_own` is true.

@@ -16,7 +16,7 @@ from dataclasses import MISSING, dataclass, field, fields, is_dataclass, replace
 from functools import cache, lru_cache
 from itertools import chain
 from pathlib import Path
-from typing import Any, TypeVar, get_args, get_origin
+from typing import Any, get_args, get_origin
 
 from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_folders
 from consensus_lab.kernel import Cast
@@ -48,7 +48,6 @@ Do not add newer ones. Another package may have used such a name before the cour
 """
 COURSE_FIRST = "CONSENSUS_LAB_COURSE_FIRST"
 """While this environment variable is 1, no installed package can take a name from the course."""
-Loaded = TypeVar("Loaded")
 Texts = tuple[str, ...]
 Bound = Mapping[str, int | str]
 """Arguments of `check.explore`, such as ``{ crashes = 1, timeouts = 1 }``."""
@@ -339,7 +338,7 @@ class Protocol:
         except (Exception, SystemExit) as error:  # a teacher's module may raise anything
             raise BadInput(f"the {FILE} of {self.name} names {reference!r}, which cannot be loaded: {error}") from None
 
-    def code_of_type(self, reference: str, expected: type[Loaded]) -> Loaded:
+    def code_of_type[Loaded](self, reference: str, expected: type[Loaded]) -> Loaded:
         """The object that a reference names. Raises BadInput, also if it is no instance of the `expected` class."""
         value = self.code(reference)
         if not isinstance(value, expected):
@@ -357,7 +356,7 @@ class Protocol:
         """A reference with the whole name of its module, as in ``consensus_lab.protocols.paxos.messages:Ballot``."""
         return reference if reference.startswith(PACKAGE_PREFIX) else f"{self.package}.{reference}"
 
-    def fitting(self, words: tuple[tuple[str, str], ...]) -> "Protocol":
+    def fitting(self, words: tuple[tuple[str, str], ...]) -> Protocol:
         """This descriptor as it applies to a cast with these parameters, given as pairs such as ``("reads", "lease")``.
 
         The file may have a table such as ``[when."reads=lease"]``, whose values then replace the usual ones.
@@ -518,7 +517,7 @@ def course_then_others() -> list[Protocol]:
     return sorted(descriptors(), key=lambda subject: not is_ours(subject.name))
 
 
-def load_from_each(load: Callable[[Protocol], Iterable[Loaded]]) -> list[Loaded]:
+def load_from_each[Loaded](load: Callable[[Protocol], Iterable[Loaded]]) -> list[Loaded]:
     """Call `load` with each descriptor in the order of the course, and collect all that it returns.
 
     An installed package whose references are wrong is left out, so that it stops nothing of the other protocols.
@@ -655,7 +654,7 @@ def _converted_toml(cls: type, text: str) -> Any:
     return _convert(cls, parsed_toml(text), path="")
 
 
-def from_toml(cls: type[Loaded], file: Path) -> Loaded:
+def from_toml[Loaded](cls: type[Loaded], file: Path) -> Loaded:
     """Read another TOML file whose keys are the fields of a dataclass. Raises BadInput with the key that is wrong."""
     try:
         value: Loaded = _converted_toml(cls, read_text(file))  # type: ignore[arg-type]  # A class is hashable.

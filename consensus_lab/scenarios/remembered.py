@@ -23,7 +23,7 @@ def json_object(text: str) -> dict[str, Any] | None:
     """The object in a text of JSON. None for any other text, and for one that is nested too deeply to write again."""
     try:
         value = json.loads(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     if not isinstance(value, dict) or _is_too_deep(value):
         return None

@@ -183,7 +183,7 @@ def read_export(text: str) -> Record:
         header = Header(run["protocol"], tuple(run["cast"].items()), run["scenario"])
     except BadText:
         raise
-    except (ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError):  # any other JSON, or none
+    except ValueError, KeyError, TypeError, AttributeError, RecursionError, OverflowError:  # any other JSON, or none
         raise BadText("it is not the JSON of a trace, as 'consensus-lab run --json' writes it") from None
     return Record(header, tuple(lines), captions)
 

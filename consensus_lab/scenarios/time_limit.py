@@ -32,13 +32,11 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from functools import partial
 from types import FrameType
-from typing import Any, NoReturn, Protocol, TypeVar
+from typing import Any, NoReturn, Protocol
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
-
-T = TypeVar("T")
 
 PATIENCE = 1.0
 """Seconds of processor time that one rule may take. It should take microseconds."""
@@ -231,7 +229,7 @@ class _Watch:
         raise self.raised
 
 
-def call_with_limit(function: Callable[[], T]) -> T:
+def call_with_limit[T](function: Callable[[], T]) -> T:
     """Call a function on any thread, and raise TimeLimit in it after PATIENCE seconds of processor time.
 
     No signal reaches a thread other than the main one, so there we trace the call. That suits only short calls.

@@ -7,12 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
-from typing import TypeVar, overload
-
-T = TypeVar("T")
+from typing import overload
 
 
-class Growing(Sequence[T]):
+class Growing[T](Sequence[T]):
     """An immutable sequence. `plus` returns a longer one."""
 
     __slots__ = ("_items", "_length")

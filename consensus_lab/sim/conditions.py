@@ -105,7 +105,7 @@ def read_conditions(text: str) -> Conditions:
         name, _, value = word.partition("=")
         try:
             conditions = replace(conditions, **{name: _read_value(name, value)})
-        except (ValueError, TypeError, KeyError):
+        except ValueError, TypeError, KeyError:
             raise BadConditions(f"conditions are {', '.join(FORMS)}; not {word!r}") from None
     return conditions
 

@@ -15,7 +15,7 @@ the run. Another order gives the same results, but every invariant is checked ag
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterator, Mapping
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Process, Violation
 from consensus_lab.kernel.context import TimeLimit
@@ -25,8 +25,6 @@ from consensus_lab.kernel.process import fields_designed_by_user, runs_users_cod
 from consensus_lab.kernel.state import is_users_function
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.world import World, lacks
-
-T = TypeVar("T")
 
 WorldPart = tuple[str, Address]
 """One thing that can be read of a world, such as ``("journal", "a1")``, or ``("decisions", "")`` without a node."""
@@ -76,7 +74,7 @@ class InvariantChecker:
         except TimeLimit as stopped:
             # Check once more, to learn whether the invariant is endless or the time of the whole run is up.
             return invariant.refute(world, stopped)
-        except (Exception, Unseen):
+        except Exception, Unseen:
             # The invariant may have read something that only a real world has. If it fails there too, `refute` says so.
             return invariant.refute(world)
 
@@ -113,7 +111,7 @@ class _RecordingView:
             known_now[part] = _value_of_part(self._world, *part)
         return known_now[part]
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """Return ``summary(self, *about)``, from the cache if possible, and record that the running call depends on it.
 
         `summary` is the check of an invariant, or a helper function that invariants share.

@@ -91,7 +91,7 @@ class _LazyField:
         try:
             attributes = copy.__dict__
             value = attributes[ORIGINAL][self.name]
-        except (AttributeError, KeyError):  # the field is read from the class, or was deleted
+        except AttributeError, KeyError:  # the field is read from the class, or was deleted
             if self.default is not MISSING:
                 return self.default
             text = f"{cls.__name__!r} object has no attribute {self.name!r}"

@@ -8,7 +8,7 @@ happens next, and when. A world itself draws no random numbers.
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from typing import Any, NamedTuple, NoReturn
 
 from consensus_lab.kernel import Address, Cast, Decision, Invariant, Node, Process, Start, View, Violation
 from consensus_lab.kernel.invariant import Commute, Unseen
@@ -21,8 +21,6 @@ from consensus_lab.sim.faults import every_fault
 from consensus_lab.sim.machine import Machine
 from consensus_lab.sim.moves import every_move
 from consensus_lab.sim.network import Envelope, Network
-
-T = TypeVar("T")
 
 TICK = SECOND // 1000
 """The time of a step for which the picker gives none: one millisecond."""
@@ -148,7 +146,7 @@ class World:
         """Whether no fault has happened so far."""
         return not self.faults
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """Call a helper function that several invariants share. Other views cache its result, but a world does not."""
         return summary(self, *about)
 

@@ -11,7 +11,7 @@ import re
 from collections.abc import Callable, Sequence
 from functools import lru_cache, partial
 from html import escape
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.slide import Slide
@@ -44,8 +44,6 @@ RECENT_RUNS = 512
 """This keeps the runs of all stories, in about 50 MB. State diagrams and lectures need the same runs as the figures."""
 RECENT_STORIES = 32
 """The exported steps of this many stories are kept, which is enough for most pages."""
-
-Result = TypeVar("Result")
 
 
 @lru_cache(maxsize=RECENT_RUNS)
@@ -83,7 +81,7 @@ def shared() -> str:
     return "" if language() == "en" else "../"
 
 
-def _keep_the_latest(make: Callable[[str], Result]) -> Callable[[str], Result]:
+def _keep_the_latest[Result](make: Callable[[str], Result]) -> Callable[[str], Result]:
     """Cache a function of a story's name for the latest story and language only.
 
     A figure's HTML and its files are made one after the other, from the same pictures. These take megabytes.

@@ -10,7 +10,7 @@ import re
 from collections.abc import Callable
 from functools import cache
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.installation import SITE_SOURCES
 from consensus_lab.language.bad_input import BadInput
@@ -20,14 +20,13 @@ from consensus_lab.scenarios.user_files import read_text
 PACKAGE = Path(__file__).resolve().parents[1]
 REPOSITORY = PACKAGE.parent
 SOURCES = SITE_SOURCES
-Result = TypeVar("Result")
 
 
 class BuildFailed(BadInput):
     """The site cannot be built. The message says what is wrong, on which page and line, and what is allowed."""
 
 
-def cache_by_language(make: Callable[[str], Result]) -> Callable[[str], Result]:
+def cache_by_language[Result](make: Callable[[str], Result]) -> Callable[[str], Result]:
     """Cache a function of one name, separately for each language, because its result contains translated text."""
 
     @cache

@@ -267,7 +267,7 @@ def _only_asks(method: str) -> bool:
     """Whether an editor's text has only methods that do nothing but raise an error."""
     try:
         nodes = parse(method).body
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return False
     for node in nodes:
         if not isinstance(node, Function):

@@ -5,7 +5,6 @@ The steps follow it from unit to unit. `learn` grades whole lessons, so it follo
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
-from typing import TypeVar
 
 from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
 from consensus_lab.grading.workbook import Workbook
@@ -76,9 +75,6 @@ class _PathFile:
     stop: tuple[Stop, ...] = ()
 
 
-Located = TypeVar("Located", bound=Destination)
-
-
 class _Installation:
     """Fits the destinations, one after the other, to the lessons that are installed."""
 
@@ -90,7 +86,7 @@ class _Installation:
     def has(self, project: Project) -> bool:
         return project.lesson in self._lessons
 
-    def fit(self, destination: Located) -> Located | None:
+    def fit[Located: Destination](self, destination: Located) -> Located | None:
         """None if there is nothing left to do there."""
         if not destination.lesson and not destination.unit:
             return destination

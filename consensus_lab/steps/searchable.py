@@ -28,7 +28,7 @@ def can_search(lesson: Lesson, exercise: Exercise) -> bool:
     try:
         judges = WHOLE_RUN_JUDGES & _names_in_tests(lesson, exercise)
         return _is_a_node(lesson, exercise) if judges == {"script"} else bool(judges)
-    except (BadInput, ImportError, AttributeError):
+    except BadInput, ImportError, AttributeError:
         # In a lesson that is not installed, exercise.py is the learner's own file, which may be half-written.
         return True
 

@@ -94,7 +94,7 @@ class ParallelCampaign:
                     tell(self.statistics)
         return None
 
-    def _results_in_order(self, work: Work, seeds: Sequence[int]) -> Generator[BatchResult, None, None]:
+    def _results_in_order(self, work: Work, seeds: Sequence[int]) -> Generator[BatchResult]:
         """Let the workers play the seeds, and yield the results of the batches in the order of their seeds."""
         arrived_early: dict[int, BatchResult] = {}
         next_number = 0

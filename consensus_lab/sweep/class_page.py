@@ -208,7 +208,7 @@ def _anonymous_copy(attempts: list[Attempt], submissions: Submissions) -> Row | 
             docstring = f'"""Lesson {row["lesson"]}: an example"""\n'
             text = docstring + _without_comments(original["text"])
             other_files = {name: _without_comments(code) for name, code in original.get("beside", {}).items()}
-        except (SyntaxError, ValueError, RecursionError):
+        except SyntaxError, ValueError, RecursionError:
             continue  # the code cannot be parsed, so its comments cannot be removed
         all_text = " ".join([text, *other_files.keys(), *other_files.values()])
         if not _mentions_student(all_text, row):

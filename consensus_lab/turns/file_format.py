@@ -3,7 +3,6 @@
 import re
 import unicodedata
 from pathlib import Path
-from typing import TypeVar
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
@@ -18,7 +17,6 @@ NAME = re.compile(r"[a-z0-9]+(-[a-z0-9]+)*")
 """The form of the names of moves and steps, which become parts of file names and addresses."""
 POSITION = re.compile(r"\(at line (?P<line>[0-9]+), column (?P<column>[0-9]+)\)$")
 """How the parser of TOML ends the message about a syntax error."""
-Keys = TypeVar("Keys")
 
 
 def located_story(name: str, folder: Path, release: str, protocol: str = "") -> str:
@@ -48,11 +46,11 @@ def check_version(keys: dict[str, object], file: Path) -> None:
         raise BadInput(f"{file}: {error}") from None
 
 
-def read_keys(cls: type[Keys], file: Path) -> Keys:
+def read_keys[Keys](cls: type[Keys], file: Path) -> Keys:
     """Read a turn or steps.toml into a dataclass. Raises BadInput, which quotes the line of a syntax error."""
     try:
         table = dict(parsed_toml(read_text(file)))
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         table = {}  # `from_toml` reports the mistake below.
     check_version(table, file)  # This comes first, because a later format may have keys that we don't know.
     try:

@@ -108,7 +108,7 @@ class Search:
         except Falsified as refusal:
             story = refusal.verdict.story
             return self._played([step.choice for step in story.trace]) if story else []
-        except (NotProved, RuleFailed, ValueError):
+        except NotProved, RuleFailed, ValueError:
             return []  # The budget is spent, a rule has noticed the wrong move, or a node is paused.
         return None
 

@@ -44,7 +44,7 @@ def read_export(data: bytes) -> Export:
     text = decoded(data, errors="replace").strip()
     try:
         export, end = json.JSONDecoder().raw_decode(text)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         export, end = None, 0
     if not isinstance(export, dict) or export.get("format") != EXPORT_FORMAT:
         raise BadInput(tr("it is neither a Python file nor a complete file from the site's Export all progress"))

@@ -140,5 +140,5 @@ def _statements_of(text: str) -> list[ast.stmt]:
     """The top-level statements that Python can load, with the numbers of their lines in `text`."""
     try:
         return parse(set_aside_broken(text).text).body
-    except (SyntaxError, ValueError, RecursionError):
+    except SyntaxError, ValueError, RecursionError:
         return []

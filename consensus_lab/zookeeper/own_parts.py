@@ -8,7 +8,7 @@ are never changed, and other servers in the same process are not affected.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
@@ -23,8 +23,6 @@ from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.sessions import ExpiryQueue, SessionTracker
 from consensus_lab.zookeeper.core.watches import WatchManager
 from consensus_lab.zookeeper.wire.jute import OutputArchive
-
-T = TypeVar("T")
 
 REPLACEABLE = (
     SessionTracker,
@@ -70,7 +68,7 @@ class OwnParts:
     def __init__(self, classes: Iterable[type] = ()) -> None:
         self.classes = tuple(dict.fromkeys(classes))
 
-    def class_for(self, original: type[T]) -> type[T]:
+    def class_for[T](self, original: type[T]) -> type[T]:
         """Return a subclass with the student's methods, or `original` if none apply."""
         own = self._extensions_of(original)
         if not own:

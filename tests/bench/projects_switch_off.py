@@ -84,7 +84,7 @@ def try_strategies(project: Lesson, bug: Answer) -> Recorder:
                 for test in tests_of(project, stage):
                     with suppress(NotWritten), guarding(exercise.module, STAGE_LIMIT), time_limit(STAGE_LIMIT):
                         test(exercise)
-        except (Refuted, TimeLimit):
+        except Refuted, TimeLimit:
             recorder.refuting.add(OTHER_CHECK)
     return recorder
 

@@ -49,7 +49,7 @@ def equipped(package: str, versions: tuple[str, ...], folder: Path) -> Path:
         subprocess.run([python, "-m", "venv", str(folder)], check=True, capture_output=True, timeout=120)
         install = [str(theirs), "-m", "pip", "install", "-q", "--disable-pip-version-check", package]
         subprocess.run(install, check=True, capture_output=True, timeout=120)
-    except (subprocess.SubprocessError, OSError):
+    except subprocess.SubprocessError, OSError:
         raise LookupError(f"{package} could not be installed") from None
     return theirs
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.compatibility.environments import environment, requirements
-from tests.compatibility.short_set import REPO, SHORT_SET, THE_SCREEN, run_short_set, run_tests, surroundings_with
+from tests.compatibility.short_set import REPO, THE_SCREEN, run_short_set, run_tests, surroundings_with
 
 pytestmark = pytest.mark.long
 

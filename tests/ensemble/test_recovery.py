@@ -156,7 +156,7 @@ def creates(client: KazooClient, number: int) -> bool:
         client.create_async(f"/{number}", value_of(number)).get(timeout=PATIENCE)
     except NodeExistsError:  # an earlier attempt has succeeded, although its answer was lost
         return True
-    except (KazooException, KazooTimeoutError):
+    except KazooException, KazooTimeoutError:
         return False
     return True
 

@@ -7,7 +7,6 @@ import sys
 from collections.abc import AsyncIterator, Awaitable
 from contextlib import asynccontextmanager
 from pathlib import Path
-from typing import TypeVar
 
 import pytest
 from aiozk import ACL, ZKClient, exc
@@ -22,10 +21,8 @@ from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.long
 
-T = TypeVar("T")
 
-
-async def soon(awaited: Awaitable[T]) -> T:
+async def soon[T](awaited: Awaitable[T]) -> T:
     return await asyncio.wait_for(awaited, PATIENCE)
 
 

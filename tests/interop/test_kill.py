@@ -74,7 +74,7 @@ class Writer(threading.Thread):
                     assert header.err == 0
                     self.acknowledged |= names
                     self.told.one_more()
-        except (Closed, ConnectionError):
+        except Closed, ConnectionError:
             self.wire.socket.close()
 
 

@@ -73,7 +73,7 @@ async def test_two_keys_lead_to_the_end_and_back_and_everything_fits(name, langu
             while (shown := await press(app, "pagedown")) != seen[-1]:
                 assert len(shown.splitlines()) <= 24, shown
                 seen.append(shown)
-            asked = sum(map(len, map(questions, talk.lecture.parts, talk.runs))) + len(talk.votes)
+            asked = sum(map(len, map(questions, talk.lecture.parts, talk.runs, strict=False))) + len(talk.votes)
             places = sum(max((len(run.rounds) for run in runs), default=1) for runs in talk.runs)
             later_steps = sum(len(request.steps) - 1 for request in talk.requests.values())
             later_steps += sum(len(pages_of(part, 80, 23)[1:]) for part in talk.lecture.parts)
@@ -130,7 +130,7 @@ def test_it_asks_three_questions_and_each_what_if_ends_as_the_notes_say(name):
     assert warnings_of(lecture, runs) == []
     turns_in(lecture)  # this gives each turn's slide its question
     polls = [slide for slide in lecture.parts if slide.poll]
-    asked = sum(map(len, map(questions, lecture.parts, runs))) + len(polls)
+    asked = sum(map(len, map(questions, lecture.parts, runs, strict=False))) + len(polls)
     assert asked >= 3, "a lecture asks three questions"
     for slide, runs_of_slide in zip(lecture.parts, runs, strict=True):
         assert slide.playable_what_ifs == slide.what_ifs

@@ -41,7 +41,7 @@ def released_solutions() -> list[str]:
     for release in releases_since("0.4.0"):
         try:
             files = files_of(COMMITS[release])
-        except (LookupError, FileNotFoundError):
+        except LookupError, FileNotFoundError:
             return IN_CI  # They say what is missing.
         for found in filter(None, map(SOLUTION_FILE.fullmatch, files)):
             by_hash[files[found[0]]] = f"{release}:{found[1]}"

@@ -102,11 +102,11 @@ class Figure:
         self.until(lambda: self.find(".lab-note"))
         self.do("showAllControls(true)")
 
-    def take_over(self) -> "Figure":
+    def take_over(self) -> Figure:
         self.find(".lab-take").click()
         return self.started()
 
-    def started(self) -> "Figure":
+    def started(self) -> Figure:
         self.until(lambda: self.find(".lab-network"))
         if self.root.find_elements(By.CSS_SELECTOR, ".lab-text"):  # Only the playground has one.
             self.until(lambda: self.find(".lab-text").get_dom_attribute("data-rule"))

@@ -3,16 +3,13 @@
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from typing import TypeVar
 
 from selenium.common.exceptions import NoSuchElementException, StaleElementReferenceException
 
 from tests.patience import PATIENCE
 
-Found = TypeVar("Found")
 
-
-def until(condition: Callable[[], Found], patience: float = PATIENCE, *ignored: type[Exception]) -> Found:
+def until[Found](condition: Callable[[], Found], patience: float = PATIENCE, *ignored: type[Exception]) -> Found:
     """The first true answer. What is not there yet, or is drawn anew while it is read, is read again.
 
     The pauses grow with the wait. Each question costs the browser some hundredths of a second, so at a fixed short

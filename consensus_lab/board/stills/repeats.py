@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.board.stills import Still
+from consensus_lab.board.stills.events import StillEvent
 from consensus_lab.language.sentences import tr
 
 LONGEST_CYCLE = 24
@@ -16,7 +17,7 @@ DRAWN = 2
 def without_repeats(still: Still) -> Still:
     """Replace the later repetitions of each cycle by a note that counts them. The still must have no notes yet."""
     lines = [event.line for event in still.events]
-    kept = []
+    kept: list[StillEvent] = []
     notes = []
     start = 0
     while start < len(lines):

@@ -19,13 +19,12 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import islice
 from math import factorial, prod
-from typing import Any, ClassVar, Literal, NoReturn, TypeVar
+from typing import Any, ClassVar, Literal, NoReturn
 
 from consensus_lab.kernel import Address, Decision, View
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.invariant import Commute, Unseen
 
-T = TypeVar("T")
 MOST_COUNTED = 32
 """If an invariant needs it, a search counts events that its bound does not limit, such as timeouts, this far."""
 MOST_ORDERS = 4
@@ -207,7 +206,7 @@ class RearrangedView:
         self._reads_decisions = reads_decisions
         self.decisions = decisions
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         if self._reads_decisions(summary, about):
             return summary(self, *about)
         return self._view.derive(summary, *about)

@@ -22,7 +22,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from functools import partial
-from typing import Any, NamedTuple, NoReturn, TypeVar
+from typing import Any, NamedTuple, NoReturn
 
 from consensus_lab.check.claims import Claim, Predicate, Sometimes
 from consensus_lab.check.engine.aspects import (
@@ -52,7 +52,6 @@ from consensus_lab.sim.world import lacks
 
 # -- views of a state --------------------------------------------------------------------------------------------------
 
-T = TypeVar("T")
 Sees = Callable[[Process], object]
 """A user's function that returns the part of a process which the invariants read: see `explore`."""
 LOCAL_MASK = (1 << LOCAL_BITS) - 1
@@ -167,7 +166,7 @@ class StateView:
             return AtLeast(total, space.past_timeouts)  # type: ignore[return-value]
         return total
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """Return ``summary(view, *about)``, computed only once in this view.
 
         A summary is a helper function that invariants share, such as one that lists the votes of the node `about`.
@@ -690,7 +689,7 @@ class ObservedState:
         decisions_number = self._decisions_numbers[local.me] if decisions_are_read else 0
         return signature, decisions_number
 
-    def _ask_in_state(self, visible: int, ask: Callable[[StateMonitor], T]) -> T:
+    def _ask_in_state[T](self, visible: int, ask: Callable[[StateMonitor], T]) -> T:
         """Move the monitor to the state `visible`, and return ``ask(monitor)``.
 
         The monitor caches results by what each invariant is known to read. If one reads something else, the monitor

@@ -123,5 +123,5 @@ def _macos_function(name: str) -> Callable[..., int] | None:
         import ctypes
 
         return getattr(ctypes.CDLL(None), name, None)
-    except (ImportError, OSError):
+    except ImportError, OSError:
         return None

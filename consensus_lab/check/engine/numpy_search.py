@@ -20,7 +20,7 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from functools import reduce
 from operator import itemgetter, or_
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -59,8 +59,6 @@ from consensus_lab.sim import Choice
 # The nodes' masks overlap, and together they cover the whole state, so each state has exactly one row. What a move adds
 # to a part has a number, too, and the sum of each part and each addition is computed only once.
 
-Part = TypeVar("Part", bound=Hashable)
-Entry = TypeVar("Entry")
 Flags = NDArray[np.bool_]
 NO_ADDITION = 0
 """The number of the addition that changes nothing."""
@@ -87,7 +85,7 @@ class GrowingArray:
         return self._storage[: self.length]
 
 
-class LookupTable(Generic[Entry]):
+class LookupTable[Entry]:
     """Caches ``compute(entry)`` for each entry of a list that keeps growing, in an array for fast lookups."""
 
     def __init__(
@@ -101,10 +99,11 @@ class LookupTable(Generic[Entry]):
         """Return the results for the entries with these numbers."""
         new_entries = self._entries[self._results.length :]  # appended to the list since the last call
         self._results.extend([self._compute(entry) for entry in new_entries])
-        return self._results.array.take(numbers)
+        results: NDArray[Any] = self._results.array.take(numbers)
+        return results
 
 
-class Column(Generic[Part]):
+class Column[Part: Hashable]:
     """One column of the table of states. It gives a small number to each *part*, a node's share of a state's bits.
 
     A move changes a part by an *addition*, and additions are numbered, too. `add` computes a part plus an addition.
@@ -178,7 +177,7 @@ class Columns:
             # For speed, `map` does the loop ``states[i] |= parts[part_numbers[i]]``.
             part_numbers = table[node][rows].tolist()
             parts_of_rows = map(parts.__getitem__, part_numbers)
-            states = list(map(or_, states, parts_of_rows))
+            states = list(map(or_, states, parts_of_rows, strict=False))
         if self.space.decision_order:
             # The last column has the order of decisions. Multiplying by `unit` shifts its number into its field.
             sequence_numbers = self.all[-1].parts
@@ -251,7 +250,8 @@ class MoveLists:
         new_parts = np.unique(part_numbers[has_no_list])
         new_lists = [list_moves(node, parts[number]) for number in new_parts.tolist()]
         list_numbers.array[new_parts] = self._store(new_lists)
-        return list_numbers.array.take(part_numbers)
+        found: NDArray[np.int32] = list_numbers.array.take(part_numbers)
+        return found
 
     def _store(self, lists: Sequence[MoveList]) -> Rows:
         """Append new lists of moves to the arrays, and return their numbers. Each is a count and a list of effects."""

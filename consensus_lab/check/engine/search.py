@@ -17,7 +17,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from functools import reduce
 from operator import or_
-from typing import Generic, Protocol, Self, TypeVar
+from typing import Protocol, Self
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.evaluator import StateEvaluator
@@ -187,10 +187,7 @@ class Sliceable(Protocol):
     def __getitem__(self, part: slice, /) -> Self: ...
 
 
-States = TypeVar("States", bound=Sliceable)
-
-
-class ChunkedSearch(LimitedSearch, Generic[States]):
+class ChunkedSearch[States: Sliceable](LimitedSearch):
     """The base of the Python and numpy searches. It expands states in chunks, and checks the budget after each.
 
     `run` ends when a state violates an invariant or reaches the goal, when all states are searched, or at a limit.

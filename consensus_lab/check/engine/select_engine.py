@@ -11,7 +11,7 @@ import math
 import os
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import Literal, Protocol, TypeVar, get_args
+from typing import Literal, Protocol, get_args
 
 from consensus_lab.check.engine.bounds import Budget
 from consensus_lab.check.engine.evaluator import StateEvaluator
@@ -121,10 +121,7 @@ def run_search(
     return second_search
 
 
-AnySearch = TypeVar("AnySearch", bound=LimitedSearch)
-
-
-def run_to_its_end(search: AnySearch) -> AnySearch:
+def run_to_its_end[AnySearch: LimitedSearch](search: AnySearch) -> AnySearch:
     """Run a search until it ends or the user interrupts it, and return it."""
     try:
         search.run()

@@ -374,7 +374,7 @@ def _signature(step: WorldStep) -> Hashable:
     """Return what two steps have in common if one repeats the other: the node, and the kinds of input and effects."""
     input_class = type(content_of(step.choice))
     effect_classes = frozenset(type(effect) for effect in step.asked)
-    return step.choice.verb, step.choice.actor, input_class, effect_classes
+    return step.choice.verb, step.choice.actor, input_class, effect_classes  # type: ignore[return-value]
 
 
 def _second_half(steps: Sequence[WorldStep]) -> Sequence[WorldStep]:
@@ -544,9 +544,9 @@ def _repetition_lines(calm_steps: Sequence[WorldStep], cast: Cast) -> list[str]:
     steps_by_input: dict[Hashable, list[WorldStep]] = {}
     for step in calm_steps:
         if isinstance(step.choice, Deliver):
-            steps_by_input.setdefault((Deliver, type(step.choice.message)), []).append(step)
+            steps_by_input.setdefault((Deliver, type(step.choice.message)), []).append(step)  # type: ignore[arg-type]
         elif isinstance(step.choice, Fire) and step.choice.node not in cast.clients:
-            steps_by_input.setdefault((Fire, type(step.choice.timer)), []).append(step)
+            steps_by_input.setdefault((Fire, type(step.choice.timer)), []).append(step)  # type: ignore[arg-type]
 
     # A group repeats if it is frequent, and if it lasts into the second half of the calm steps.
     late_step_ids = {id(step) for step in _second_half(calm_steps)}

@@ -176,7 +176,7 @@ def has_gone_back(before: Sequence[Any], after: Sequence[Any]) -> bool:
 
     A new term would explain a withdrawn vote, but then one of the numbers has risen.
     """
-    if all(map(looks_same, before, after)):
+    if all(map(looks_same, before, after, strict=False)):
         return False
     for old, new in zip(before, after, strict=False):
         if not looks_same(old, new):

@@ -24,7 +24,7 @@ from collections.abc import Callable, Container, Mapping, Sequence
 from contextlib import closing
 from dataclasses import replace
 from math import inf
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.check.fuzz.aimed import Nemesis
 from consensus_lab.check.fuzz.fault_profile import CALM, FAULT_SCRIPTS
@@ -39,8 +39,6 @@ from consensus_lab.kernel.client import Call, verb_and_arguments
 from consensus_lab.kernel.service import Asked, Service, Waiting, stall
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.sim.machine import microseconds
-
-T = TypeVar("T")
 
 MOST_TIME_WITH_FAULTS = 10 * SECOND
 """How long faults may happen in a plain run."""
@@ -93,7 +91,7 @@ class ServiceView(NamedTuple):
     def chronicle_up_to(self, commute: object) -> Sequence[Decision]:
         return self.chronicle
 
-    def derive(self, work_out: Callable[..., T], *about: object) -> T:
+    def derive[T](self, work_out: Callable[..., T], *about: object) -> T:
         return work_out(self, *about)
 
 

@@ -18,7 +18,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import permutations, product, takewhile
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.fuzz.aimed import QUICK_RESTART, Nemesis
@@ -34,7 +34,6 @@ from consensus_lab.sim import Choice, Crash, Deliver, Fire, Pick, Recover, Reset
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link
 
-T = TypeVar("T")
 Nodes = Sequence[Address]
 HOP = 0.025
 """The seconds for one message and one write."""
@@ -149,7 +148,7 @@ class Director:
             case Reset():
                 run.reset("reset", choice.sender, choice.to)
 
-    def one_of(self, *values: T) -> T:
+    def one_of[T](self, *values: T) -> T:
         """Pick one of the values at random. A value that is listed several times is more likely."""
         return values[self.run.below(len(values))]
 

@@ -347,7 +347,7 @@ class SearchState:
             if name not in self.durable_fields and not looks_same(value, initial_fields.get(name)):
                 self.durable_fields[name] = None
         values_before = [fields_before.get(name) for name in self.durable_fields]
-        has_changed = not all(map(looks_same, values_before, self.durable_values(address)))
+        has_changed = not all(map(looks_same, values_before, self.durable_values(address), strict=False))
         if node.process.hears(Recovered):
             self._run_rule(node, address, Recovered())
         return has_changed

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.check.fuzz.fault_profile import (
     CERTAIN,
@@ -34,8 +34,6 @@ from consensus_lab.check.fuzz.fault_profile import (
 from consensus_lab.kernel import Cast
 from consensus_lab.sim.chance import Exponential, Stream, Uniform
 from consensus_lab.sim.machine import microseconds
-
-T = TypeVar("T")
 
 PATIENCE = 20.0
 """The seconds within which a service must answer once the faults are over."""
@@ -331,7 +329,7 @@ def _requests_keep_coming(cast: Cast, stream: Stream) -> bool:
     return bool(trial_request)
 
 
-def _pick(stream: Stream, values: Sequence[T]) -> T:
+def _pick[T](stream: Stream, values: Sequence[T]) -> T:
     """Pick one of the values at random."""
     return values[stream.below(len(values))]
 

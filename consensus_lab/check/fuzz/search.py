@@ -18,7 +18,7 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from contextlib import suppress
 from functools import partial
 from itertools import product
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.check.fuzz.phases import ServiceView
 from consensus_lab.check.fuzz.scene import SearchState, Watch, bytes_in
@@ -30,7 +30,6 @@ from consensus_lab.sim import Pick
 from consensus_lab.sim.chance import Stream
 from consensus_lab.sim.network import Link
 
-T = TypeVar("T")
 Ask = Callable[[Address, int, Callable[[int], int]], Asked]
 """Makes the request with this number for this server. The last argument, `below(n)`, draws one of 0 to n - 1."""
 Stuck = Sequence[Address] | None
@@ -68,7 +67,7 @@ class Chance:
         """Return True with this probability."""
         return (self._random_bits() * 100) >> 32 < percent
 
-    def one_of(self, *values: T) -> T:
+    def one_of[T](self, *values: T) -> T:
         """Pick one of the values. A value that is listed several times is more likely."""
         return values[(self._random_bits() * len(values)) >> 32]
 
@@ -163,7 +162,7 @@ class BaseSearch(Chance, ABC):
                 down = play(state)
                 has_decided = len(state.decisions) > decisions_before
                 is_wrong = has_decided and self.refutes(state, self.cast.invariants)
-            except (Exception, SystemExit):  # A rule has raised it. The run that repeats this one will say which.
+            except Exception, SystemExit:  # A rule has raised it. The run that repeats this one will say which.
                 is_wrong = True
             self.steps += max(1, state.steps - steps_before)  # so that runs without a step cannot go on forever
             self.runs += 1

@@ -6,7 +6,7 @@ A `Question` is an invariant, a goal or a shared helper of these (a summary), wi
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, ItemsView, Iterator, Mapping, Sequence
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from consensus_lab.check.incremental.observations import Numbered, Observation, ObservedNode, ObservedRun
 from consensus_lab.check.incremental.reads import ASPECTS, Answer, Aspect, Question, Raised
@@ -15,8 +15,6 @@ from consensus_lab.kernel import Address, Decision, Process, Violation
 from consensus_lab.kernel.invariant import Commute, Unseen
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.sim.world import lacks
-
-T = TypeVar("T")
 
 # -- the view that a question gets -------------------------------------------------------------------------------------
 
@@ -128,7 +126,7 @@ class RecordedView:
         self._note("timeouts")
         return self._run.timeouts
 
-    def derive(self, summary: Callable[..., T], *about: Hashable) -> T:
+    def derive[T](self, summary: Callable[..., T], *about: Hashable) -> T:
         """Return the cached value of ``summary(view, *about)``, a helper function that invariants share.
 
         The calling invariant is recorded as reading that value, and not what the helper reads. So it is evaluated again

@@ -324,7 +324,7 @@ def _lines_of_fields(process_class: type) -> dict[str, int]:
     try:
         lines, first_line = inspect.getsourcelines(process_class)
         definition = ast.parse(dedent("".join(lines))).body[0]
-    except (OSError, TypeError, SyntaxError):
+    except OSError, TypeError, SyntaxError:
         return {}
     lines_of_fields = {}
     for node in ast.iter_child_nodes(definition):
@@ -338,5 +338,5 @@ def _position_of(code: Any) -> tuple[str, int]:
     """The file and the first line of a class or a function. Both are empty if it has no source."""
     try:
         return inspect.getsourcefile(code) or "", inspect.getsourcelines(code)[1]
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return "", 0

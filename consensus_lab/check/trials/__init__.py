@@ -223,7 +223,7 @@ class ExhaustiveTrial(EditTrial):
         try:
             prefix = played(cast, self.after) if isinstance(self.after, str) else self.after
             exploration = explore(cast, **options).after(prefix)
-        except (ScriptError, Impossible):
+        except ScriptError, Impossible:
             return TrialOutcome()  # The edit has made the prefix impossible, so there is nothing to search.
         claim = Quiescent(claims) if self.at_the_end else Always(claims)
         verdict = exploration.judge(claim, lambda progress: self._report_or_stop(progress, on_progress))

@@ -16,15 +16,13 @@ from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import cache, partial
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.check.wrong_variants.story_files import UP_TO, file_of_wrong_answers, find_story, script_of
 from consensus_lab.kernel import Invariant, Process
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.catalogue import protocol as package_of
 from consensus_lab.scenarios.descriptor import descriptor
-
-ProcessClass = TypeVar("ProcessClass", bound=type[Process])
 
 
 @dataclass(frozen=True)
@@ -75,7 +73,7 @@ class Mutant:
 _MUTANTS: defaultdict[str, list[Callable[[str], Mutant]]] = defaultdict(list)
 
 
-def wrong(
+def wrong[ProcessClass: type[Process]](
     story: str, search: RefutingSearch | None = None, *, refutes: str = "expect", **overrides: Any
 ) -> Callable[[ProcessClass], ProcessClass]:
     """A class decorator that registers a deliberately wrong class as one of its protocol's wrong answers.

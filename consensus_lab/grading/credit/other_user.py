@@ -82,7 +82,7 @@ def _can_read(*paths: str) -> bool:
     command = python_command("-I", "-S", "-c", CAN_READ, *paths)
     try:
         process = subprocess.run(command, user=user, group=group, extra_groups=[], capture_output=True, check=False)
-    except (OSError, ValueError, OverflowError):
+    except OSError, ValueError, OverflowError:
         return False
     return process.returncode == 0
 

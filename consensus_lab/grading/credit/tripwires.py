@@ -104,7 +104,7 @@ def _methods_in(file: str) -> dict[tuple[str, int], Function]:
     """The syntax trees of the methods in a file, by their name and first line, as a code object records them."""
     try:
         module = parse(Path(file).read_text(encoding="utf-8"))
-    except (OSError, SyntaxError, ValueError):
+    except OSError, SyntaxError, ValueError:
         return {}
     methods = {}
     for node in module.body:

@@ -14,19 +14,17 @@ command, so `learn`, `grade`, the kits and the site need to know little about pr
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import Any, TypeVar, overload
-
-T = TypeVar("T")
+from typing import Any, overload
 
 __all__ = ["bug", "stage"]
 
 
 @overload
-def stage(tests: type[T], /) -> type[T]: ...
+def stage[T](tests: type[T], /) -> type[T]: ...
 
 
 @overload
-def stage(*, extra: bool = False) -> Callable[[type[T]], type[T]]: ...
+def stage[T](*, extra: bool = False) -> Callable[[type[T]], type[T]]: ...
 
 
 def stage(tests: Any = None, /, *, extra: bool = False) -> Any:
@@ -42,7 +40,7 @@ def stage(tests: Any = None, /, *, extra: bool = False) -> Any:
     return mark(tests)  # used as a bare ``@stage``
 
 
-def bug(stage: str = "", *, replaces: str = "", lesson: str = "", unseen: str = "") -> Callable[[T], T]:
+def bug[T](stage: str = "", *, replaces: str = "", lesson: str = "", unseen: str = "") -> Callable[[T], T]:
     """Mark a class of wrong_answers.py as a known bug, which the tests of the stage named `stage` must catch.
 
     The docstring of the class says what is wrong. The class is graded in place of its base class, or of the class that

@@ -127,7 +127,7 @@ class _Replay:
             self.passes = True
         except StopIteration:  # The case has come so far that it wants more random values than were drawn.
             self.passes = True
-        except (Exception, Broken):
+        except Exception, Broken:
             pass
 
     def has_passed_check_of(self, other: _Replay) -> bool:

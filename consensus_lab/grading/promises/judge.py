@@ -88,7 +88,7 @@ OTHER_HYPOTHESIS = (
 try:
     _providers: Any = import_module("hypothesis.internal.conjecture.providers")
     _CONSTANTS: Any = (_providers._get_local_constants, _providers.Constants)
-except (ImportError, AttributeError):
+except ImportError, AttributeError:
     _CONSTANTS = None
 
 Requirement = Callable[..., object]
@@ -249,7 +249,7 @@ class _CaseSearch:
                     error = _play_case(self.requirement, trial, {})
             except Abandoned:
                 error = None
-            except (NotRecorded, HypothesisException):
+            except NotRecorded, HypothesisException:
                 return False  # Hypothesis will draw this case, and it is then played from its beginning.
             self._replayed.append(ReplayedCase(recorded.counts, has_failed=error is not None))
             if error is not None:

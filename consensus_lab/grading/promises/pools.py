@@ -12,12 +12,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from itertools import product
-from typing import Any, TypeVar
+from typing import Any
 
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
-
-T = TypeVar("T")
 
 # The largest int and long of Java, in which ZooKeeper stores its numbers.
 INT_MAX = 2**31 - 1
@@ -62,7 +60,7 @@ SIZES = (127, 128, 255, 256, 257, 1_024, 32_768, 65_536, 70_000)
 # -- building pools ----------------------------------------------------------------------------------------------------
 
 
-def one_of(values: Iterable[T]) -> SearchStrategy[T]:
+def one_of[T](values: Iterable[T]) -> SearchStrategy[T]:
     """Any of these values. Put the simplest first, and give no set, whose order differs from run to run."""
     return st.sampled_from(tuple(values))
 
@@ -82,12 +80,12 @@ def near(number: int, spread: int = 2) -> SearchStrategy[int]:
     return st.integers(-spread, spread).map(lambda offset: int(str(number + offset)))
 
 
-def some(pool: SearchStrategy[T], least: int = 0, most: int = 5, *, unique: bool = False) -> SearchStrategy[list[T]]:
+def some[T](pool: SearchStrategy[T], least: int = 0, most: int = 5, *, unique: bool = False) -> SearchStrategy[list[T]]:
     """A list of values from a pool."""
     return st.lists(pool, min_size=least, max_size=most, unique=unique)
 
 
-def steps(pool: SearchStrategy[T], about: int = 12) -> SearchStrategy[list[T]]:
+def steps[T](pool: SearchStrategy[T], about: int = 12) -> SearchStrategy[list[T]]:
     """A sequence of about so many steps, and at most twice as many. `some` would seldom make more than five."""
     # Join several short lists, which have about four steps each.
     chunk_count = max(about // 4, 1)
@@ -100,7 +98,7 @@ def each(*pools: SearchStrategy[Any]) -> SearchStrategy[tuple[Any, ...]]:
     return st.tuples(*pools)
 
 
-def mixtures(members: Sequence[T], least: int = 1) -> list[tuple[T, ...]]:
+def mixtures[T](members: Sequence[T], least: int = 1) -> list[tuple[T, ...]]:
     """Every sequence of up to three of these, the shortest first.
 
     The result is a plain list and no pool: `keeps_in_each` tries all of it. A length of three is enough to put the one

@@ -80,7 +80,7 @@ def recorded_cases(requirement: Callable[..., object], seed: int, cases: int) ->
         return []
     try:
         lines = file_of(requirement).read_text(encoding="utf-8").splitlines()
-    except (OSError, ValueError):
+    except OSError, ValueError:
         return []
     if not lines or lines[0] != heading(seed, cases) or lines[-1] != END:
         return []

@@ -27,7 +27,7 @@ from functools import singledispatch
 from itertools import groupby
 from operator import attrgetter
 from types import FrameType
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.deeds import Deed, deeds_of, does_all_that_is_due, extras_among
@@ -38,8 +38,6 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.rounds import joined, text_of
 from consensus_lab.scenarios.stand_ins import with_stand_ins
-
-T = TypeVar("T")
 
 MOST_TOLD = 6
 """A sentence names at most this many of the things that a node did in one step."""
@@ -666,21 +664,21 @@ def _without_keys(items: dict[Any, Any], keys: set[Any]) -> dict[Any, Any]:
 # pick is recorded with its line in the test. `judge.shrink_picks` can then remove one pick without affecting others.
 
 
-def pick(trial: Trial, options: Sequence[T]) -> T:
+def pick[T](trial: Trial, options: Sequence[T]) -> T:
     """One of these. A failing case shrinks towards the first, and an option that stands twice comes twice as often."""
     caller = sys._getframe(1)
     # The pick is recorded with the caller's line, so that shrinking a failing case can change this pick alone.
     return options[trial.option(len(options), caller)]
 
 
-def shuffled(trial: Trial, items: Iterable[T]) -> list[T]:
+def shuffled[T](trial: Trial, items: Iterable[T]) -> list[T]:
     """Return the items in a random order."""
     caller = sys._getframe(1)
     remaining = list(items)
     return _take_random_items(trial, remaining, len(remaining), caller)
 
 
-def subset(trial: Trial, items: Iterable[T]) -> list[T]:
+def subset[T](trial: Trial, items: Iterable[T]) -> list[T]:
     """Return some of the items in a random order. Every number of items is equally likely, from none to all."""
     caller = sys._getframe(1)
     remaining = list(items)
@@ -688,7 +686,7 @@ def subset(trial: Trial, items: Iterable[T]) -> list[T]:
     return _take_random_items(trial, remaining, count, caller)
 
 
-def _take_random_items(trial: Trial, remaining: list[T], count: int, caller: FrameType) -> list[T]:
+def _take_random_items[T](trial: Trial, remaining: list[T], count: int, caller: FrameType) -> list[T]:
     """Draw `count` items without replacement. Each draw is recorded with the line of the test, which is `caller`."""
     taken = []
     for _ in range(count):

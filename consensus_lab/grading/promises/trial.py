@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import cache
 from itertools import groupby
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
 from hypothesis.strategies import SearchStrategy, sampled_from
 
@@ -41,7 +41,6 @@ from consensus_lab.sim.pickers import Seeded
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.single_node import SingleNode
 
-T = TypeVar("T")
 
 # The steps of a short case fit into one sentence. With more steps or more characters than these limits allow, the
 # sentence has only the last step, and all steps are listed below it.
@@ -129,7 +128,7 @@ class Trial:
 
     # -- random values -------------------------------------------------------------------------------------------------
 
-    def draw(self, pool: SearchStrategy[T]) -> T:
+    def draw[T](self, pool: SearchStrategy[T]) -> T:
         """Draw one more value. The pool may depend on what has happened in the case so far."""
         value: T = self._draw(pool)
         self.drawn.append(value)

@@ -90,7 +90,7 @@ def _words_of(lesson_folder: str) -> frozenset[str] | None:
     """The words that a lesson introduces. None if the lesson is not known, or has no handout."""
     try:
         return taught_in(Lesson(Path(lesson_folder))) if lesson_folder else None
-    except (BadInput, OSError):
+    except BadInput, OSError:
         return None
 
 

@@ -147,7 +147,7 @@ def _giving(remedies: Remedies, item: pytest.Item) -> Iterator[None]:
     __tracebackhide__ = True
     try:
         yield
-    except (NotWritten, NotJudged):
+    except NotWritten, NotJudged:
         raise
     except Exception as error:
         if not remedies.alone:

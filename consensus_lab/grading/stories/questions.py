@@ -176,7 +176,7 @@ def _only_statement(text: str, exercise: Exercise) -> ast.stmt | None:
     loadable = set_aside_broken(text).text
     try:
         module = parse(loadable)
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return None
     methods = [method for method in _methods_of(module, exercise.name) if method.name == exercise.rule]
     if len(methods) != 1:

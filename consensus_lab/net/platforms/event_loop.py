@@ -17,11 +17,10 @@ import sys
 import time
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.net.platforms import WINDOWS
 
-T = TypeVar("T")
 ReadySockets = list[tuple[selectors.SelectorKey, int]]
 """The result of a selector: each socket that is ready, with a mask of EVENT_READ and EVENT_WRITE."""
 
@@ -109,7 +108,7 @@ def fastest_loop() -> asyncio.AbstractEventLoop:
     return uvloop.new_event_loop()
 
 
-def run_on(make_loop: Callable[[], asyncio.AbstractEventLoop], main: Coroutine[Any, Any, T]) -> T:
+def run_on[T](make_loop: Callable[[], asyncio.AbstractEventLoop], main: Coroutine[Any, Any, T]) -> T:
     """Run a coroutine as `asyncio.run` does, but on the loop that `make_loop` creates."""
     with asyncio.Runner(loop_factory=make_loop) as runner:
         return runner.run(main)

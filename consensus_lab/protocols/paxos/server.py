@@ -68,7 +68,7 @@ def server_of(*roles: type[Proposer | Acceptor | Learner]) -> type[Server]:
     A rule that one of them overrides is overridden in the server, too.
     """
     custom_roles = tuple(role for role in roles if role not in Server.__bases__)
-    return _server_with(custom_roles)
+    return _server_with(custom_roles)  # type: ignore[arg-type]
 
 
 @cache

@@ -165,7 +165,9 @@ class Deliveries:
             cached_decisions, deliveries = cls._cache
             has_same_length = len(cached_decisions) == len(decisions)
             # Comparing by identity is much faster than comparing by value.
-            if has_same_length and all(map(is_, cached_decisions, decisions)):
+            if has_same_length and all(
+                map(is_, cached_decisions, decisions, strict=False)
+            ):
                 return deliveries
         deliveries = cls(decisions)
         cls._cache = (decisions, deliveries)

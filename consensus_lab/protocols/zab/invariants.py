@@ -15,7 +15,6 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import combinations, pairwise, zip_longest
-from typing import TypeVar
 
 from consensus_lab.kernel import Address, View, invariant, summary
 from consensus_lab.kernel.display import brief, message_text
@@ -32,8 +31,6 @@ from consensus_lab.protocols.reading import (
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.messages import State, Txn, ZabState, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-
-Item = TypeVar("Item")
 
 
 @invariant(
@@ -424,7 +421,7 @@ EVENTUALLY = (a_quorum_serves,)
 # -- wording a violation ---------------------------------------------------------------
 
 
-def first_difference(
+def first_difference[Item](
     one: Sequence[Item], other: Sequence[Item]
 ) -> tuple[Item | None, Item | None]:
     """The items at the first position where two unequal sequences differ.

@@ -175,7 +175,7 @@ def _read_submit(message: str, node: Address, world: World) -> Submit:
         choice = read_choice(f"submit {node} {message}", world, words_of(world.cast))
     except BadChoice as error:
         raise BadInput(str(error)) from None
-    except (AttributeError, LookupError):  # a message with its own `__hash__` has a field of the wrong type
+    except AttributeError, LookupError:  # a message with its own `__hash__` has a field of the wrong type
         raise _no_request(world.cast) from None
     assert isinstance(choice, Submit)
     return choice

@@ -184,7 +184,7 @@ def _installed_places() -> Iterator[Path]:
     for name in sorted({module.partition(".")[0] for module in modules} - {PACKAGE.name}):
         try:
             spec = find_spec(name)
-        except (ImportError, ValueError):
+        except ImportError, ValueError:
             continue  # A broken package adds nothing to the site.
         if spec and spec.submodule_search_locations:
             yield from (Path(folder).resolve() for folder in spec.submodule_search_locations)

@@ -5,11 +5,8 @@ from __future__ import annotations
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future
-from typing import TypeVar
 
 from consensus_lab.site.cache.workers import Worker, WorkerClosed
-
-Result = TypeVar("Result")
 
 
 class Jobs:
@@ -22,7 +19,9 @@ class Jobs:
         self._threads: list[threading.Thread] = []
         self._lock = threading.Lock()
 
-    def start(self, name: object, work: Callable[[Worker], Result], *, in_background: bool = False) -> Future[Result]:
+    def start[Result](
+        self, name: object, work: Callable[[Worker], Result], *, in_background: bool = False
+    ) -> Future[Result]:
         """Start some work in a thread with a worker of its own, unless a job of this name has been started before."""
         with self._lock:
             if self.closed.is_set():
@@ -46,7 +45,7 @@ class Jobs:
             thread.join()
 
 
-def _run_job(result: Future[Result], work: Callable[[Worker], Result], worker: Worker) -> None:
+def _run_job[Result](result: Future[Result], work: Callable[[Worker], Result], worker: Worker) -> None:
     try:
         with worker:
             result.set_result(work(worker))

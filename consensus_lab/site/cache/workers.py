@@ -16,16 +16,13 @@ import traceback
 from collections.abc import Callable
 from contextlib import AbstractContextManager, suppress
 from queue import SimpleQueue
-from typing import IO, Any, ParamSpec, TypeVar, cast
+from typing import IO, Any, cast
 
 from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.processes import end_group, lower_priority, start_apart
 from consensus_lab.scenarios.descriptor import COURSE_FIRST
 from consensus_lab.site.sources import BuildFailed
-
-Arguments = ParamSpec("Arguments")
-Result = TypeVar("Result")
 
 PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from consensus_lab.site.cache.workers import serve; serve()"
 """What a worker runs. It gets our module search path as its arguments, so that it imports the same packages."""
@@ -51,7 +48,9 @@ class Worker(AbstractContextManager["Worker"]):
         self._calling = threading.Lock()
         self._starting = threading.Lock()  # guards `_process` and `_is_closed`
 
-    def call(self, function: Callable[Arguments, Result], *args: Arguments.args, **kwargs: Arguments.kwargs) -> Result:
+    def call[**Arguments, Result](
+        self, function: Callable[Arguments, Result], *args: Arguments.args, **kwargs: Arguments.kwargs
+    ) -> Result:
         """Call a module's function in the worker. Raises BuildFailed if it fails, or WorkerClosed."""
         request = pickle.dumps((function, args, kwargs))
         with self._calling:
@@ -61,7 +60,7 @@ class Worker(AbstractContextManager["Worker"]):
             try:
                 _send(request, process.stdin)
                 failure, result = pickle.load(process.stdout)
-            except (OSError, EOFError, pickle.UnpicklingError):
+            except OSError, EOFError, pickle.UnpicklingError:
                 self._end_process()
                 _close_pipes(process)
                 if self._is_closed:

@@ -10,7 +10,6 @@ from collections.abc import Callable
 from concurrent.futures import Future
 from contextlib import AbstractContextManager, suppress
 from pathlib import Path
-from typing import TypeVar
 
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.site.cache.backlog import Backlog, Progress
@@ -24,8 +23,6 @@ from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.fetched import Fetched, editor_files, font_files, python_files
 from consensus_lab.site.publishing.on_demand import Draft
 from consensus_lab.site.sources import BuildFailed
-
-Result = TypeVar("Result")
 
 HEAD_START = 4.0
 """Seconds for which the first page after a start or an edit has the machine to itself."""
@@ -155,7 +152,7 @@ class Preview(AbstractContextManager["Preview"]):
 
     # -- following the sources -----------------------------------------------------------------------------------------
 
-    def _with_crew(self, action: Callable[[Crew, Inputs], Result]) -> Result:
+    def _with_crew[Result](self, action: Callable[[Crew, Inputs], Result]) -> Result:
         """Do something with workers that fit the present sources. Begin again if an edit replaces them meanwhile."""
         while True:
             with self._lock:

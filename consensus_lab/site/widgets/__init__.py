@@ -8,12 +8,10 @@ show what the code does not do.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Scene
 from consensus_lab.presentation.picture import Board
-
-Value = TypeVar("Value")
 
 
 class Control(NamedTuple):
@@ -37,7 +35,7 @@ class Panel:
         self.chosen = chosen
         self.controls: list[Control] = []
 
-    def buttons(self, name: str, label: str, values: Iterable[Value], start: Value | None = None) -> Value:
+    def buttons[Value](self, name: str, label: str, values: Iterable[Value], start: Value | None = None) -> Value:
         """Declare buttons for a few values, and return the chosen one. At first that is `start`, or the first value.
 
         `values` may be a mapping from each value to its words. Otherwise the values are shown as they are.
@@ -49,7 +47,7 @@ class Panel:
         chosen: Value = self.chosen[name] if self.chosen else list(words)[start_index]
         return chosen
 
-    def slider(self, name: str, label: str, values: Iterable[Value], start: Value | None = None) -> Value:
+    def slider[Value](self, name: str, label: str, values: Iterable[Value], start: Value | None = None) -> Value:
         """Declare a slider for values that have an order, and return the chosen one. See `buttons`."""
         chosen = self.buttons(name, label, values, start)
         self.controls[-1] = self.controls[-1]._replace(slider=True)

@@ -36,7 +36,7 @@ class Handout:
             # In a lesson that is not installed, this loads the learner's own file.
             with unnoticed(), time_limit(IMPORT_SECONDS):
                 self.calls = available_calls(lesson, exercise, readme)
-        except (BadInput, TimeLimit, KeyError):
+        except BadInput, TimeLimit, KeyError:
             self.calls = ""
 
 

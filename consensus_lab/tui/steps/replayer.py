@@ -95,7 +95,7 @@ class Replayer:
                 requests.write(json.dumps(request).encode() + b"\n")
                 requests.flush()
                 film: Film = pickle.load(answers)
-            except (OSError, EOFError, ValueError, pickle.UnpicklingError):
+            except OSError, EOFError, ValueError, pickle.UnpicklingError:
                 self._end_process()
                 return Film(ending=tr("This run cannot be shown, because your code did not let it finish."))
             return film

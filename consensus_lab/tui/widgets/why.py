@@ -230,7 +230,7 @@ def highlighted(method: Callable[..., object], colours: Colours) -> tuple[Text, 
 
     try:
         code = textwrap.dedent(inspect.getsource(method))
-    except (OSError, TypeError):
+    except OSError, TypeError:
         return ()
     text = Text()
     for token_type, token in PythonLexer(stripnl=False).get_tokens(code.rstrip()):

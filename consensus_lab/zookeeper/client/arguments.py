@@ -10,14 +10,12 @@ from collections.abc import Callable, Iterable
 from functools import wraps
 from math import inf
 from sys import float_info
-from typing import TYPE_CHECKING, Any, TypeVar, cast
+from typing import TYPE_CHECKING, Any, cast
 
 from consensus_lab.language.bad_input import MOST_CITED
 from consensus_lab.zookeeper.wire.numbers import MAX_INT
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, Id
-
-Write = TypeVar("Write", bound=Callable[..., Any])
 
 AnyACL = ACL | tuple[int, tuple[str, str]]
 """An entry of an access control list (ACL): this client's, or kazoo's named tuple."""
@@ -46,7 +44,7 @@ def data(value: object) -> bytes | None:
     return bytes(value)
 
 
-def accepts_data(write: Write) -> Write:
+def accepts_data[Write: Callable[..., Any]](write: Write) -> Write:
     """Let a write take `data=` in place of `value=`. kazoo calls the parameter `value`,
     but ZooKeeper's own documents and our lessons call it `data`.
     """
@@ -129,7 +127,7 @@ def access_list(acl: Iterable[AnyACL]) -> tuple[ACL, ...]:
             perms = whole("perms", int(entry.perms))
             records.append(ACL(perms, Id(entry.id.scheme, entry.id.id)))
         return tuple(records)
-    except (TypeError, AttributeError):
+    except TypeError, AttributeError:
         example = "[make_digest_acl('alice', 'secret', all=True)]"
         raise TypeError(
             f"acl is a list of ACLs, such as {example}, not {shown(acl)}"

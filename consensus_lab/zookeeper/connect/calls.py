@@ -17,7 +17,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
 from functools import cached_property, wraps
 from types import FrameType
-from typing import Any, NoReturn, TypeGuard, TypeVar, cast
+from typing import Any, NoReturn, TypeGuard, cast
 
 from consensus_lab.zookeeper.client.errors import ZookeeperError
 from consensus_lab.zookeeper.client.states import ZnodeStat
@@ -204,7 +204,6 @@ def start_call(call: Awaitable[Any]) -> Answer:
 # -- coroutines that notice a forgotten `await` ------------------------------------------------------------------------
 
 AnyCoroutine = Coroutine[Any, Any, Any]
-AsyncMethod = TypeVar("AsyncMethod", bound=Callable[..., AnyCoroutine])
 
 
 class MustBeAwaited:
@@ -282,7 +281,7 @@ class CheckedCoroutine(MustBeAwaited, Coroutine[Any, Any, Any]):
         self._cancel_and_claim().close()
 
 
-def checked(method: AsyncMethod) -> AsyncMethod:
+def checked[AsyncMethod: Callable[..., AnyCoroutine]](method: AsyncMethod) -> AsyncMethod:
     """Decorate an `async def`, so that using its result without `await` raises a TypeError that says so."""
 
     @wraps(method)
@@ -292,7 +291,7 @@ def checked(method: AsyncMethod) -> AsyncMethod:
     return cast(AsyncMethod, call)
 
 
-def self_starting(method: AsyncMethod) -> AsyncMethod:
+def self_starting[AsyncMethod: Callable[..., AnyCoroutine]](method: AsyncMethod) -> AsyncMethod:
     """Like `checked`, for a method of the client that must run even if nobody awaits it.
 
     A listener that is a plain function can then call the method, although it cannot await.
@@ -436,7 +435,7 @@ class CallbackQueue:
         while self._waiting:
             try:
                 await self._waiting.popleft()
-            except (Exception, asyncio.CancelledError):
+            except Exception, asyncio.CancelledError:
                 # CancelledError may only mean that the callback has awaited something that was cancelled. So stop only
                 # if this task itself is being cancelled.
                 if this_task is not None and this_task.cancelling():

@@ -8,7 +8,7 @@ import warnings
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
 from functools import partial
-from typing import Any, Generic, NoReturn, Self, TypeVar, cast
+from typing import Any, NoReturn, Self, cast
 
 from kazoo.exceptions import KazooException
 
@@ -54,8 +54,6 @@ from consensus_lab.zookeeper.wire.paths import ROOT, is_valid
 # -- kazoo's other names -----------------------------------------------------------------------------------------------
 # kazoo has a second form of each call, as in `zk.get_async(path)`, and recipes as attributes, as in `zk.Lock(path)`.
 
-T = TypeVar("T")
-
 
 def async_variant(name: str) -> Callable[..., Answer]:
     """Make a method such as `get_async` from the name of a method such as `get`.
@@ -72,7 +70,7 @@ def async_variant(name: str) -> Callable[..., Answer]:
     return call
 
 
-class WithClient(Generic[T]):
+class WithClient[T]:
     """A descriptor that makes `zk.Lock(path, ...)` mean `Lock(zk, path, ...)`, and likewise for other recipes."""
 
     def __init__(self, recipe_class: Callable[..., T]) -> None:

@@ -67,7 +67,7 @@ class Socket(asyncio.Protocol):
         try:
             # Windows' usual loop passes a bytearray. Without `bytes`, a node's data would be one, too.
             self._connection.send_thread.receive(bytes(data), self._connection.loop.time())
-        except (WrongReply, JuteError):
+        except WrongReply, JuteError:
             self.transport.abort()
 
     def connection_lost(self, error: Exception | None) -> None:

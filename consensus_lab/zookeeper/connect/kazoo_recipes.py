@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Gener
 from contextlib import suppress
 from functools import wraps
 from threading import Thread, current_thread
-from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, TypeVar, cast
+from typing import TYPE_CHECKING, Any, ClassVar, NoReturn, cast
 
 from kazoo.exceptions import CancelledError
 
@@ -22,7 +22,7 @@ from consensus_lab.zookeeper.client import (
 )
 from consensus_lab.zookeeper.client.arguments import AsyncOnly
 from consensus_lab.zookeeper.connect.calls import (
-    AsyncMethod,
+    AnyCoroutine,
     CheckedCoroutine,
     CoroutineLike,
     MustBeAwaited,
@@ -38,7 +38,6 @@ from consensus_lab.zookeeper.recipes.exactly_once import delete_once
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.connect.client import Client
 
-T = TypeVar("T")
 FIRST_TRY_TIMEOUT = 1.0
 """The seconds for the try without waiting that precedes a wait with a shorter timeout than this.
 
@@ -55,7 +54,7 @@ def is_short(seconds: float | None) -> bool:
     return 0 < seconds < FIRST_TRY_TIMEOUT
 
 
-async def try_then_wait(wait: Callable[[float | None], Awaitable[T]], seconds: float | None, on_failure: T) -> T:
+async def try_then_wait[T](wait: Callable[[float | None], Awaitable[T]], seconds: float | None, on_failure: T) -> T:
     """Return `wait(seconds)`. If the timeout is short, first call `wait(0)`, which tries once and does not wait.
 
     `on_failure` is the value that `wait` returns if it has no success.
@@ -71,7 +70,7 @@ async def try_then_wait(wait: Callable[[float | None], Awaitable[T]], seconds: f
     return await wait(seconds)
 
 
-async def in_any_session(zk: Client, attempt: Callable[[], Awaitable[T]]) -> T:
+async def in_any_session[T](zk: Client, attempt: Callable[[], Awaitable[T]]) -> T:
     """Return the result of `attempt`. If the session expires, run it again in the next session.
 
     Only a KazooClient begins a new session by itself. For any other client, the SessionExpiredError is raised.
@@ -89,7 +88,7 @@ async def in_any_session(zk: Client, attempt: Callable[[], Awaitable[T]]) -> T:
             await asyncio.sleep(0)
 
 
-def retried_after_expiry(method: AsyncMethod) -> AsyncMethod:
+def retried_after_expiry[AsyncMethod: Callable[..., AnyCoroutine]](method: AsyncMethod) -> AsyncMethod:
     """Wrap a recipe's method that is safe to repeat, so that a KazooClient repeats it in its next session."""
 
     @wraps(method)
@@ -99,7 +98,7 @@ def retried_after_expiry(method: AsyncMethod) -> AsyncMethod:
     return checked(cast(AsyncMethod, call))
 
 
-def at_most_once(method: AsyncMethod) -> AsyncMethod:
+def at_most_once[AsyncMethod: Callable[..., AnyCoroutine]](method: AsyncMethod) -> AsyncMethod:
     """Wrap a recipe's method that must not be repeated, so that it explains a SessionExpiredError.
 
     Such a method creates an ephemeral node, its *receipt*, in the same transaction as its write. After a lost reply,

@@ -11,7 +11,7 @@ import asyncio
 import time
 from abc import abstractmethod
 from collections.abc import Callable, Generator
-from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.zookeeper.client import (
@@ -37,7 +37,6 @@ from consensus_lab.zookeeper.connect.errors import ConfigurationError
 if TYPE_CHECKING:
     from consensus_lab.zookeeper.connect.client import Client
 
-F = TypeVar("F", bound=Callable[..., Any])
 NEVER_READ = object()
 """Stands for the last zxid of a watch that has not read its node yet. None would mean that the node was missing."""
 TRANSIENT_ERRORS = (OperationTimeoutError, RequestTimeoutError, SessionMovedError, ThrottledOpError)
@@ -78,7 +77,7 @@ class LastingWatch(CoroutineLike):
         if func is not None:
             self(func)  # This begins to watch: see `__call__`.
 
-    def __call__(self, func: F) -> F:
+    def __call__[F: Callable[..., Any]](self, func: F) -> F:
         """Begin to watch with this function. So the object also works as a decorator."""
         if self._func is not None:
             raise ConfigurationError(f"this {type(self).__name__} has a function already: make another one")
@@ -156,7 +155,7 @@ class LastingWatch(CoroutineLike):
             self._needs_read = False
             try:
                 reading = await self._read()
-            except (ConnectionLoss, SessionExpiredError):
+            except ConnectionLoss, SessionExpiredError:
                 # The next connection leads to another read. Keep the event for it, unless a newer one has arrived.
                 self._event = self._event or event
                 continue

@@ -201,7 +201,7 @@ def _decode_common(
         if acl is None:
             return None
         return r.CreateRequest(path, data, acl, version_or_flags)
-    except (struct.error, UnicodeDecodeError, JuteError):
+    except struct.error, UnicodeDecodeError, JuteError:
         return None
 
 

@@ -261,7 +261,7 @@ class Identification:
             provider = self._settings.providers.get(packet.scheme or "")
             if provider is not None:
                 proven_ids = tuple(provider.authenticate(connection.ids, packet.auth))
-        except (JuteError, WrongServer):  # it is malformed, or for another ensemble
+        except JuteError, WrongServer:  # it is malformed, or for another ensemble
             connection.close()
             return True
         ids = _without_duplicates(connection.ids + proven_ids)

@@ -106,7 +106,7 @@ class DeliveredLog:
         """Whether this command has been delivered, so that a copy would be skipped."""
         try:
             _, origin, number, *_ = COMMAND_HEADER.unpack_from(command)
-        except (struct.error, TypeError):  # a log has sent a `Submit` of its own
+        except struct.error, TypeError:  # a log has sent a `Submit` of its own
             return False
         return bool(number <= self._last_numbers.get(origin, 0))
 
@@ -130,7 +130,7 @@ class DeliveredLog:
             return None
         try:
             command = unpack(data)
-        except (struct.error, TypeError, ValueError):
+        except struct.error, TypeError, ValueError:
             problem = tr(
                 "the log delivers a command at index {index} that nobody has submitted",
                 index=index,

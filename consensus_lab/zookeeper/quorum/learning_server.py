@@ -20,7 +20,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import groupby
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.protocols.zab.messages import REQUEST, REVALIDATE, Txn
 from consensus_lab.zookeeper.core import recording
@@ -538,10 +538,7 @@ class CommitProcessor:
         processor.process(batch)
 
 
-Decoded = TypeVar("Decoded")
-
-
-def _decode_while_possible(
+def _decode_while_possible[Decoded](
     decode: Callable[[bytes], Decoded | None], records: Iterable[bytes]
 ) -> list[Decoded]:
     """Decode records up to the first one for which `decode` returns None."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Coroutine, Iterable
 from contextlib import AbstractAsyncContextManager, closing, suppress
-from typing import Any, Protocol, TypeVar, cast
+from typing import Any, Protocol, cast
 
 from consensus_lab.zookeeper.client import (
     NoNodeError,
@@ -19,7 +19,6 @@ from consensus_lab.zookeeper.client.arguments import shown
 from consensus_lab.zookeeper.client.errors import BadArgumentsError
 from consensus_lab.zookeeper.wire.numbers import INT_MASK, MAX_INT
 
-T = TypeVar("T")
 NO_TIME_LIMITS = (
     "a simulated run has no time limits: "
     "leave out `timeout`, or write `timeout=0` to look once"
@@ -128,7 +127,7 @@ def check_timeout(seconds: object) -> None:
     arguments.seconds("a timeout", seconds)
 
 
-async def within(
+async def within[T](
     zk: ZooKeeper, seconds: float | None, work: Coroutine[Any, Any, T]
 ) -> T:
     """Return the result of `work`, or raise TimeoutError after this number of seconds.

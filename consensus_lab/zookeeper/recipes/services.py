@@ -161,7 +161,7 @@ class LoadBalancer(Recipe):
                 path = f"{self.path}/{name}"
                 change = set_if_unchanged(self.zk, path, new_data, stat.version)
                 await commit_once(self.zk, change, beside=self.path)
-            except (BadVersionError, NoNodeError):
+            except BadVersionError, NoNodeError:
                 # another client was faster, or a server is gone
                 continue
             return name

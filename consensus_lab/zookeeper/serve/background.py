@@ -11,7 +11,7 @@ import time
 from collections.abc import Coroutine, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.net.platforms.event_loop import fastest_loop, run_on
 from consensus_lab.zookeeper.serve.configuration.config import Config, read_config
@@ -20,8 +20,6 @@ from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.foreground import Started
 from consensus_lab.zookeeper.serve.layout import Layout, write_zoo_cfg
 from consensus_lab.zookeeper.serve.standalone import Standalone
-
-T = TypeVar("T")
 
 PATIENCE = 120.0
 """Seconds to wait for a server to start, answer or end, before that counts as a failure."""
@@ -66,7 +64,7 @@ class BackgroundServer:
         """The port for clients."""
         return self.server.client_port
 
-    def ask(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def ask[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on the server's loop, and return its result."""
         return asyncio.run_coroutine_threadsafe(coroutine, self._loop).result(PATIENCE)
 

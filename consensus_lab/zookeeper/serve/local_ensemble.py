@@ -103,7 +103,7 @@ class ServerProcess(Child):
                 with closing(writer):
                     writer.write(b"srvr")
                     reply = (await reader.read()).decode()
-        except (OSError, TimeoutError):
+        except OSError, TimeoutError:
             # A server that had a role is probably just busy.
             return self.role if self.role in ("leader", "follower", "observer") else "starting"
         for line in reply.splitlines():
@@ -563,7 +563,7 @@ def _lists_rules(file: Path) -> bool:
 
     try:
         read_sources(file)
-    except (BadInput, ValueError, TypeError):
+    except BadInput, ValueError, TypeError:
         return False
     return True
 

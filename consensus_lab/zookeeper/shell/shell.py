@@ -14,7 +14,7 @@ from collections.abc import Awaitable, Callable, Coroutine, Iterable, Iterator, 
 from concurrent.futures import wait
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from typing import Any, TextIO, TypeVar
+from typing import Any, TextIO
 
 from rich.console import Console
 from rich.text import Text
@@ -33,8 +33,6 @@ from consensus_lab.zookeeper.shell.commands import COMMANDS, Command, Context, c
 from consensus_lab.zookeeper.shell.usage import ParsedArguments, advice_on_curly_quotes, advice_on_spaces, words_of
 from consensus_lab.zookeeper.wire.numbers import zxid_text
 from consensus_lab.zookeeper.wire.paths import ROOT
-
-T = TypeVar("T")
 
 NOTICE_DELAY = 1.0
 """The seconds without a server after which the shell tells the user why it waits."""
@@ -190,7 +188,7 @@ class Shell:
         self._thread.join()
         self._loop.close()
 
-    def _run_in_loop(self, coroutine: Coroutine[Any, Any, T]) -> T:
+    def _run_in_loop[T](self, coroutine: Coroutine[Any, Any, T]) -> T:
         """Run a coroutine on the client's event loop, and return its result. Ctrl-C cancels it."""
         future = asyncio.run_coroutine_threadsafe(coroutine, self._loop)
         try:

@@ -274,7 +274,7 @@ def _describe_request(body: bytes, asked: Asked) -> str:
         record = decode_request(opcode, encoded_record) if encoded_record else None
         action = request_message(opcode, record).action(tr("the server"))
         return tr("{number}: the client {action}", number=label, action=action)
-    except (NotSimulated, KeyError):
+    except NotSimulated, KeyError:
         return f"{label}: {opcode.name}"
 
 
@@ -443,7 +443,7 @@ def _time_text(milliseconds: int) -> str:
     """Format a time in UTC, so that the output is the same on every machine."""
     try:
         return datetime.fromtimestamp(milliseconds / 1000, UTC).strftime("%Y-%m-%d %H:%M:%S")
-    except (OverflowError, ValueError, OSError):  # a damaged file may hold any number
+    except OverflowError, ValueError, OSError:  # a damaged file may hold any number
         return tr("time {milliseconds}", milliseconds=milliseconds)
 
 

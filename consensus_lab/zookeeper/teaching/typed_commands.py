@@ -63,7 +63,7 @@ def request_for(line: str) -> m.Described:
     try:
         parsed = usage.read(words_of(arguments))
         request = REQUESTS[usage.text](parsed)
-    except (BadInput, ValueError, KeyError):
+    except BadInput, ValueError, KeyError:
         raise BadInput(tr("Usage: {usage}", usage=usage.text)) from None
     if "path" in parsed.words:
         _check_path(parsed, usage)

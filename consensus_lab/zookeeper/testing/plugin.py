@@ -148,7 +148,7 @@ def _marker_settings(item: pytest.Item) -> dict[str, Any]:
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
+def pytest_runtest_call(item: pytest.Item) -> Generator[None]:
     """Run a test. If it passes, fail it after all if a fault or a setting that it asked for has had no effect.
 
     An example is a call of `lose_next_answer` that no request has matched.

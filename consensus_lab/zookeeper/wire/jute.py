@@ -70,12 +70,9 @@ class Record(Protocol):
     __dataclass_fields__: ClassVar[dict[str, Any]]
 
 
-R = TypeVar("R", bound=Record)
-
-
 # This tells the type checker to treat each record as a frozen dataclass.
 @dataclass_transform(frozen_default=True, field_specifiers=())
-def record(cls: type[T]) -> type[T]:
+def record[T](cls: type[T]) -> type[T]:
     """Make a class a jute record.
 
     It becomes a dataclass whose fields are annotated with Int, Ustring, Vector[...],
@@ -132,7 +129,7 @@ class InputArchive:
         data = self.read_buffer()
         return None if data is None else text_of(data)
 
-    def read_vector(self, read: Callable[[InputArchive], T]) -> tuple[T, ...] | None:
+    def read_vector[T](self, read: Callable[[InputArchive], T]) -> tuple[T, ...] | None:
         """Read a vector with `read` for each element.
 
         Each element takes at least one byte, so a count that is too large ends in a
@@ -143,7 +140,7 @@ class InputArchive:
             return None
         return tuple(read(self) for _ in range(count))
 
-    def read_record(self, cls: type[R]) -> R:
+    def read_record[R: Record](self, cls: type[R]) -> R:
         # A schema has the name, the reader and the writer of each field.
         field_values = [read(self) for _, read, _ in SCHEMAS[cls]]
         return cls(*field_values)
@@ -188,7 +185,7 @@ class OutputArchive:
     def write_ustring(self, value: str | None) -> None:
         self.write_buffer(None if value is None else utf8(value))
 
-    def write_vector(
+    def write_vector[T](
         self, values: tuple[T, ...] | None, write: Callable[[OutputArchive, T], None]
     ) -> None:
         if values is None:
@@ -218,7 +215,7 @@ def encode(value: Record, archive_class: type[OutputArchive] = OutputArchive) ->
     return archive.getvalue()
 
 
-def decode(cls: type[R], data: bytes | memoryview, at: int = 0) -> R:
+def decode[R: Record](cls: type[R], data: bytes | memoryview, at: int = 0) -> R:
     """Decode the record that begins at `at`. Bytes after it are ignored, as in Java.
     Raises JuteError.
     """

@@ -65,7 +65,7 @@ class Survey:
         count = min(max(len(cases) // every, 1), len(cases))
         return sorted(random.Random(f"{self.name} {seed}").sample(cases, count))
 
-    def check_crashes(self, every: int = 1, seed: int = 0) -> "Survey":
+    def check_crashes(self, every: int = 1, seed: int = 0) -> Survey:
         for case in self.cases(["crash"], every, seed):
             offer = self.offers(case.at, case.menu)[case.place]
             if isinstance(offer.choice, Crash):
@@ -73,7 +73,7 @@ class Survey:
                 self.note(case, offer, list(self.findings_of_crash(offer)))
         return self
 
-    def check_later_events(self, every: int = 1, seed: int = 0) -> "Survey":
+    def check_later_events(self, every: int = 1, seed: int = 0) -> Survey:
         for case in self.cases(list(MENUS), every, seed):
             offer = self.offers(case.at, case.menu)[case.place]
             choose(self.model, offer)

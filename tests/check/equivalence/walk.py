@@ -49,9 +49,9 @@ class Visit:
     world: World
     used: Counter[str]
     machines: tuple[str, ...]  # as `describe_machine` prints them
-    parent: "Visit | None" = None
+    parent: Visit | None = None
     choice: Choice | None = None
-    successors: list[tuple[Choice, "Visit"]] = field(default_factory=list)
+    successors: list[tuple[Choice, Visit]] = field(default_factory=list)
 
     @cached_property
     def node_states(self) -> Hashable:

@@ -7,12 +7,11 @@ most one record a server are tuples with one place for each. It knows nothing of
 from __future__ import annotations
 
 from collections.abc import Iterable
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 LOOKING, FOLLOWING, LEADING = "looking", "following", "leading"
 ELECTION, DISCOVERY, SYNCHRONIZATION, BROADCAST = "election", "discovery", "synchronization", "broadcast"
 
-Item = TypeVar("Item")
 Zxid = tuple[int, int]
 NO_ZXID: Zxid = (0, 0)
 
@@ -156,7 +155,7 @@ def initial(size: int) -> State:
     return State((server,) * size, None, (((),) * size,) * size)
 
 
-def replace_at(items: tuple[Item, ...], place: int, item: Item) -> tuple[Item, ...]:
+def replace_at[Item](items: tuple[Item, ...], place: int, item: Item) -> tuple[Item, ...]:
     return (*items[:place], item, *items[place + 1 :])
 
 

@@ -53,7 +53,7 @@ class Site:
         assert self.process.receive(message, ctx), f"no rule for {message} in {self.process.state}"
         return ctx.effects
 
-    def leads(self) -> "Site":
+    def leads(self) -> Site:
         self.hears(PreCommitOverdue("T") if self.process.state is State.READY else CommitOverdue("T"))
         if self.process.part is Part.CANDIDATE:
             self.hears(ElectionOverdue("T"))

@@ -94,13 +94,13 @@ class Tab:
         self.address = f"http://127.0.0.1:{server.server_port}/{site.name}/"
         self.shown = None
 
-    def visit(self, lesson: str, language: str = "en") -> "Tab":
+    def visit(self, lesson: str, language: str = "en") -> Tab:
         self.driver.get(f"{self.address}{language}.html")
         self.run("window.grader = new ConsensusLab.Grader(lesson)", lesson=lesson)
         self.shown = lesson, language
         return self
 
-    def at(self, lesson: str, language: str = "en") -> "Tab":
+    def at(self, lesson: str, language: str = "en") -> Tab:
         """Visit a lesson, unless it is open."""
         return self if self.shown == (lesson, language) else self.visit(lesson, language)
 

@@ -86,7 +86,7 @@ def wait_until_it_serves(server: Listener) -> None:
         try:
             if "Mode: " in four_letters(server.port, "srvr", patience=1.0):
                 return
-        except (ConnectionError, TimeoutError):
+        except ConnectionError, TimeoutError:
             pass  # while it starts it refuses, or takes a connection and forgets it
         try:
             server.process.wait(LISTENS)

@@ -19,6 +19,6 @@ def effects_of(
         # A learner's rule may print, or loop forever. The board must still be drawn.
         with time_limit(PATIENCE / 5), redirect_stdout(StringIO()):
             process.clone().receive(message, ctx)
-    except (Exception, SystemExit, TimeLimit):
+    except Exception, SystemExit, TimeLimit:
         return ()
     return ctx.effects

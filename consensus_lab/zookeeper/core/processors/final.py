@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TypeVar
 
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
@@ -36,8 +35,6 @@ FastSetData = tuple[int, int, str, bytes, int, bytes, int]
 """xid, zxid, path, data, new version, encoded reply, the tree's digest."""
 FastCreate = tuple[int, int, int, str, str, DataNode, int, bytes, int | None]
 """type, xid, zxid, parent's path, path, node, parent's cversion, reply, tree digest."""
-
-AnyWrite = TypeVar("AnyWrite")
 
 
 @dataclass(eq=False, repr=False)
@@ -136,7 +133,7 @@ class FinalRequestProcessor:
                 del outstanding[path]
         tree.last_processed_zxid = zxids[-1]
 
-    def split_at_waiting_reads(
+    def split_at_waiting_reads[AnyWrite](
         self, connection: Connection, writes: list[AnyWrite]
     ) -> Iterator[list[AnyWrite]]:
         """Yield the writes in groups, and answer the waiting reads between the groups.

@@ -130,7 +130,7 @@ class HotWrites:
                 path = data[at + 16 : path_end].decode()
                 size = length - path_length - _SET_DATA_OVERHEAD  # of the node's data
                 stated_size, content, expected = _SET_DATA_REQUEST[size](data, path_end)
-            except (struct.error, UnicodeDecodeError):
+            except struct.error, UnicodeDecodeError:
                 break  # the request is incomplete or malformed
 
             # These are the checks of Prep. Whatever fails here is left to it. A node is
@@ -277,7 +277,7 @@ def _parse_plain_create(
         size = length - path_length - _CREATE_OVERHEAD
         # This table has a function that unpacks the rest, for each size of data.
         stated_size, content, acl_and_flags = _CREATE_REQUEST[size](data, path_end)
-    except (struct.error, UnicodeDecodeError):
+    except struct.error, UnicodeDecodeError:
         return None
     if stated_size != size or acl_and_flags != OPEN_AND_PERSISTENT:
         return None

@@ -58,7 +58,7 @@ def read_assignments(path: Path, variables: dict[str, str]) -> None:
     """Apply the assignments of a shell script to `variables`. The file may be missing. Raises BadInput."""
     try:
         text = decode_keeping_bytes(path.read_bytes(), path)
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return
     except OSError as error:
         raise BadInput(f"{path}: the flags for the server cannot be read: {error.strerror}") from error

@@ -120,7 +120,7 @@ class ConfigFiles:
         """
         try:
             text = decoded(self._path.read_bytes(), self._path)
-        except (OSError, BadInput):
+        except OSError, BadInput:
             return False
         return VERSIONED.search(text) is not None
 

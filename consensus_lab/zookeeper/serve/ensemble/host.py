@@ -17,7 +17,7 @@ from __future__ import annotations
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.context import TimeLimit
@@ -27,8 +27,6 @@ from consensus_lab.zookeeper.quorum.batches import Prepared
 from consensus_lab.zookeeper.quorum.messages import DiskStalled
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.errors import ServeError
-
-T = TypeVar("T")
 
 TIMER_DELAY_AFTER_PAUSE = 0.1  # a timer that expires during a pause fires this many seconds after the pause
 MOST_UNWRITTEN = 32 * 1024 * 1024  # a leader checks on its own disk whenever it has proposed this many bytes
@@ -165,7 +163,7 @@ class QuorumHost(Host):
 
     # -- pauses --------------------------------------------------------------------------------------------------------
 
-    def hold_for(self, work: Callable[[], T], done: Callable[[T], None]) -> None:
+    def hold_for[T](self, work: Callable[[], T], done: Callable[[T], None]) -> None:
         """Pause the process, and run `work` in the thread that writes to the disk, after all earlier writes.
 
         The process handles no messages until `done` has received the result.

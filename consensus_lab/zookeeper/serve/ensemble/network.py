@@ -71,7 +71,7 @@ class Callers:
         try:
             async with asyncio.timeout(self.within):
                 await self.welcome(connection, address)
-        except (EOFError, ConnectionError):
+        except EOFError, ConnectionError:
             pass  # the caller has hung up, as a monitor does that only checks whether the port is open
         except TimeoutError:
             self.refuse(address, f"it has not said who it is within {self.within:g} s")
@@ -354,7 +354,7 @@ class Resolver:
                 result = query.function(*query.arguments)
             except OSError as error:
                 result = error
-            except (ValueError, TypeError):  # such as a name with two dots in a row
+            except ValueError, TypeError:  # such as a name with two dots in a row
                 result = OSError("it is not a valid host name")
             with suppress(RuntimeError):  # the server has ended meanwhile
                 loop.call_soon_threadsafe(answer.set_result, result)

@@ -52,7 +52,7 @@ def user_name() -> str:
 
     try:
         return getpass.getuser()
-    except (KeyError, OSError, ImportError):  # the user id has no name, as in many containers
+    except KeyError, OSError, ImportError:  # the user id has no name, as in many containers
         return str(os.getuid()) if hasattr(os, "getuid") else "<NA>"
 
 
@@ -63,7 +63,7 @@ def sysconf_bytes(name: str) -> int:
     """
     try:
         return os.sysconf(name) * os.sysconf("SC_PAGE_SIZE")
-    except (AttributeError, ValueError, OSError):
+    except AttributeError, ValueError, OSError:
         return 0
 
 

@@ -90,7 +90,7 @@ async def _serve_connection(
         async with asyncio.timeout(TIMEOUT):
             writer.write(data)
             await writer.drain()
-    except (OSError, EOFError, asyncio.LimitOverrunError):
+    except OSError, EOFError, asyncio.LimitOverrunError:
         pass  # the connection is closed without a response
     finally:
         writer.close()

@@ -17,7 +17,7 @@ from functools import wraps
 from inspect import getattr_static, unwrap
 from pathlib import Path
 from traceback import FrameSummary
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn
 
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Process
@@ -35,8 +35,6 @@ from consensus_lab.zookeeper.serve.errors import BrokenError, ServeError
 from consensus_lab.zookeeper.serve.own_rules.counts import counters
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, load_classes
 from consensus_lab.zookeeper.wire.errors import KeeperError
-
-T = TypeVar("T")
 
 MAY_REFUSE = frozenset({"numbered", "next_version", "grants", "all_or_nothing", "find", "missed", "close_session"})
 """The rules whose callers expect a KeeperError, such as BADVERSION, so that it is no failure of the rule."""
@@ -63,7 +61,7 @@ def watched(sources: Sequence[ClassSource], folder: Path | None) -> Iterator[tup
         peer = _watched_subclass(server_of(filter(is_peer, classes)), of_peer)
         try:
             yield peer, OwnParts(parts)
-        except (ServeError, BadInput):
+        except ServeError, BadInput:
             raise
         except Exception as error:
             problem = f"{type(error).__name__}: {error_text(error)}"
@@ -72,7 +70,7 @@ def watched(sources: Sequence[ClassSource], folder: Path | None) -> Iterator[tup
             ) from error
 
 
-def _watched_subclass(kind: type[T], counts: Mapping[str, memoryview]) -> type[T]:
+def _watched_subclass[T](kind: type[T], counts: Mapping[str, memoryview]) -> type[T]:
     members: dict[str, object] = {"__module__": kind.__module__}
     for rule, count in counts.items():
         members[rule] = WatchedRule(kind, rule, count).as_method()

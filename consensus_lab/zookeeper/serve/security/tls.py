@@ -321,7 +321,7 @@ class Handshakes:
                 handshakes.under_way.add(self)
                 try:
                     super().do_handshake()
-                except (ssl.SSLWantReadError, ssl.SSLWantWriteError):
+                except ssl.SSLWantReadError, ssl.SSLWantWriteError:
                     raise  # the handshake is not over: asyncio calls again when the socket is ready
                 except OSError as error:
                     handshakes.failed += 1
@@ -386,7 +386,7 @@ class Listener:
         """Accept one waiting connection, and pass it to `on_connection`."""
         try:
             connection, peer_address = listener.accept()
-        except (BlockingIOError, ConnectionError):
+        except BlockingIOError, ConnectionError:
             return
         except OSError:
             # The connection stays in the backlog, so without a pause the loop would call this again at once.
@@ -438,7 +438,7 @@ class UnifiedPort(Listener):
                 first_byte = await peek(connection)
             tls = self._tls if first_byte == HANDSHAKE else None  # TLS always begins with this byte
             await self._loop.connect_accepted_socket(self._make_protocol, connection, ssl=tls)
-        except (OSError, asyncio.CancelledError):
+        except OSError, asyncio.CancelledError:
             connection.close()
 
 

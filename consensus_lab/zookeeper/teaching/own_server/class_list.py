@@ -86,7 +86,7 @@ def _entries_in(method: str) -> dict[str, Entry]:
     """Read the method's dictionary of folders. Whatever a fill cannot have written there is left out."""
     try:
         dictionaries = [node for node in ast.walk(parse(method)) if isinstance(node, ast.Dict)]
-    except (SyntaxError, ValueError):
+    except SyntaxError, ValueError:
         return {}
     if not dictionaries:
         return {}

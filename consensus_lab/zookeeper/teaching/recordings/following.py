@@ -125,7 +125,7 @@ class Following:
             return ()
         try:
             known_until = self._read()
-        except (OSError, BadInput):
+        except OSError, BadInput:
             # Without one server's events, those of the others would make a run that never was.
             return self._end(lost())
         merging = self._merging

@@ -202,7 +202,8 @@ class FollowingLog:
 
     def _choices(self, line: _Line) -> Iterator[Choice]:
         me = line.server
-        match line.kind, *line.facts:
+        kind_and_facts: tuple[Any, ...] = (line.kind, *line.facts)
+        match kind_and_facts:
             case "is", role, zxid:
                 yield Recorded(me, Applied(zxid))
                 mirror = running(self._world, Mirror).get(me)

@@ -279,7 +279,7 @@ def read_line(line: str, where: str) -> tuple[int, str, tuple[Any, ...]]:
     try:
         at, kind, *facts = frozen(json.loads(line))
         shape = SHAPES[kind]
-    except (ValueError, TypeError, KeyError, RecursionError):
+    except ValueError, TypeError, KeyError, RecursionError:
         raise _no_event(line, where) from None
     match kind, facts:
         case "up", [_, _, _, _, _, _, int(version), *_] if version > VERSION:
@@ -305,7 +305,7 @@ def fits(fact: Any, shape: Any) -> bool:
         case type():
             return type(fact) is shape
         case tuple():
-            return type(fact) is tuple and len(fact) == len(shape) and all(map(fits, fact, shape))
+            return type(fact) is tuple and len(fact) == len(shape) and all(map(fits, fact, shape, strict=False))
         case list():
             return type(fact) is tuple and all(fits(item, shape[0]) for item in fact)
         case set():

@@ -114,7 +114,7 @@ def described(code: CodeType) -> Code:
     lines_from_definition = linecache.getlines(code.co_filename)[code.co_firstlineno - 1 :]
     try:
         source = dedent("".join(inspect.getblock(lines_from_definition)))
-    except (SyntaxError, TokenError, IndexError):  # the file has changed since its import, or is gone
+    except SyntaxError, TokenError, IndexError:  # the file has changed since its import, or is gone
         source = ""
     return Code(code.co_qualname, file, code.co_firstlineno, own, source)
 
@@ -279,7 +279,7 @@ class Parser:
                 self._codes[number] = _read_code(facts)
         except BadInput:
             raise
-        except (ValueError, TypeError, KeyError, RecursionError):
+        except ValueError, TypeError, KeyError, RecursionError:
             self._damaged += 1
 
 

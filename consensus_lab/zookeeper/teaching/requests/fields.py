@@ -188,7 +188,7 @@ def command_name(data: bytes) -> str:
     """Return the name under which a command is recorded. It is "" for a heartbeat, and for other bytes."""
     try:
         command = commands.unpack(data)
-    except (struct.error, TypeError, ValueError):
+    except struct.error, TypeError, ValueError:
         return ""
     if all(step.type == OpCode.ping for step in command.steps):
         return ""

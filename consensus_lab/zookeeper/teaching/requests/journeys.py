@@ -50,7 +50,7 @@ class RecordedRequest:
         life = self.life
         try:
             clock = f"{datetime.fromtimestamp(life.origin.at / 1e6).astimezone():%H:%M:%S}"
-        except (OverflowError, ValueError, OSError):  # a damaged recording may have any time
+        except OverflowError, ValueError, OSError:  # a damaged recording may have any time
             clock = "?"
         outcome = telling.outcome(life)
         zxid = zxid_text(life.zxid) if life.zxid else ""

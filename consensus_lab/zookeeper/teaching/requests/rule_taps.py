@@ -94,7 +94,7 @@ def zxids_in(message: Any) -> list[int]:
         if isinstance(message, m.ACK | m.COMMIT | m.COMMITANDACTIVATE):
             return [long_of(message.zxid)]
         return [long_of(message.txn.zxid)]
-    except (AttributeError, TypeError):  # a student's rule may have put anything into the message
+    except AttributeError, TypeError:  # a student's rule may have put anything into the message
         return []
 
 

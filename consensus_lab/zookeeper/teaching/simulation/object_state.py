@@ -22,13 +22,9 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Hashable
 from contextlib import nullcontext
-from typing import Any, Generic, NamedTuple, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol
 
 from consensus_lab.scenarios.breakpoints import breakpoints
-
-MessageT = TypeVar("MessageT")
-OutcomeT = TypeVar("OutcomeT")
-ViewT = TypeVar("ViewT")
 
 
 class Incomparable(Exception):
@@ -61,7 +57,7 @@ class Replayable(Protocol):
         """After a replay, raise an error if the object has not reached the `expected` result of `state()`."""
 
 
-class HistoryEntry(NamedTuple, Generic[MessageT, OutcomeT, ViewT]):
+class HistoryEntry[MessageT, OutcomeT, ViewT](NamedTuple):
     """One message that an object has handled, with its outcome and the object's views before and after it."""
 
     received: MessageT

@@ -10,7 +10,7 @@ import asyncio
 from collections import Counter
 from collections.abc import Awaitable
 from concurrent.futures import ThreadPoolExecutor
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel.cast import CLIENT
@@ -26,8 +26,6 @@ from consensus_lab.zookeeper.teaching.recordings.znodes import short
 from consensus_lab.zookeeper.teaching.visit.audience import SETBACKS, Audience, Page, setback_sentence
 from consensus_lab.zookeeper.teaching.visit.servers import COMMIT_RULE, POLL_EVERY, Servers, spare_servers, unused_path
 from consensus_lab.zookeeper.teaching.visit.tree_script import TreeVisit
-
-T = TypeVar("T")
 
 DATA = b"hot"
 PROTOCOL_LESSONS = {"05_election", "06_zab"}
@@ -217,7 +215,7 @@ class Visit:
         page = Page(sentence, button, f"Created {path}", tone="ink" if notes else "green", exchange=done, notes=notes)
         await self._audience.tell(page)
 
-    async def _committed(self, request: Awaitable[T], leader: int) -> T:
+    async def _committed[T](self, request: Awaitable[T], leader: int) -> T:
         """Return the answer to a request that needs a commit. If the leader refuses that, say so and raise Stalled."""
         servers = self._servers
         answer = asyncio.ensure_future(request)
@@ -434,7 +432,7 @@ async def _until_decided(servers: Servers, leader: int, path: str, confirmation:
         await asyncio.wait([confirmation], timeout=POLL_EVERY)
 
 
-async def _until_answered_or_refused(servers: Servers, leader: int, answer: asyncio.Future[T]) -> None:
+async def _until_answered_or_refused[T](servers: Servers, leader: int, answer: asyncio.Future[T]) -> None:
     while not (answer.done() or servers.refuses_to_commit(leader)):
         await asyncio.wait([answer], timeout=POLL_EVERY)
 

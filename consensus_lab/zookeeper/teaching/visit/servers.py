@@ -14,7 +14,6 @@ from contextlib import ExitStack, asynccontextmanager, contextmanager, suppress
 from contextvars import copy_context
 from functools import partial
 from itertools import count
-from typing import TypeVar
 
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.ports import HOST
@@ -30,8 +29,6 @@ from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Writte
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed
 from consensus_lab.zookeeper.teaching.recordings.following import Following, ensemble_folder
 from consensus_lab.zookeeper.teaching.recordings.stand_in import StandIn
-
-T = TypeVar("T")
 
 COMMIT_RULE = "may_commit"
 PATIENCE = 45.0
@@ -99,7 +96,7 @@ class Servers:
 
     # -- waiting -------------------------------------------------------------------------------------------------------
 
-    async def wait_for(self, event: Awaitable[T], otherwise: str) -> T:
+    async def wait_for[T](self, event: Awaitable[T], otherwise: str) -> T:
         """Return the result of `event`. `otherwise` is a sentence that says what is missing if it takes too long."""
         task = asyncio.ensure_future(event)
         try:
@@ -201,7 +198,7 @@ class Servers:
         self._client = _new_client(addresses)
         return await self._client
 
-    async def answer_to(self, request: Awaitable[T]) -> T:
+    async def answer_to[T](self, request: Awaitable[T]) -> T:
         return await self.wait_for(request, tr("The client gets no answer to its request."))
 
     async def read(self, path: str, numbers: Collection[int]) -> bytes | None:

@@ -141,7 +141,7 @@ def _kind_of(call: ReceivedCall) -> Hashable:
         gets_a_session = bool(call.answer.session)
         return m.Connect, asks_for_old_session, gets_a_session
     sets_a_watch = isinstance(request, m.Read) and request.watch
-    return type(request), call.error, sets_a_watch
+    return type(request), call.error, sets_a_watch  # type: ignore[return-value]
 
 
 def _groups_with_one_clause(calls: list[ReceivedCall]) -> list[list[ReceivedCall]]:

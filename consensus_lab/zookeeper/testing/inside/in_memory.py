@@ -86,7 +86,7 @@ def make_server(home: Path, orders: Orders) -> Standalone:
             new_server = InMemory(strict_config(config_file), zxid)
             new_server.ended = old_server.ended  # this process still waits for the old server's event
             await new_server.start()
-        except (BadInput, ServeError):
+        except BadInput, ServeError:
             return False  # the parent then starts a new process, which reports the reason
         orders.act_on(new_server)  # further commands go to the new server
         return True

@@ -7,7 +7,7 @@ from collections import deque
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.protocols.election.messages import Notification, State, Vote
 from consensus_lab.protocols.zab import messages as m
@@ -34,7 +34,6 @@ from tests.zookeeper.serve.wire import OPEN, Wire
 
 LOOPBACK = "127.0.0.1"
 NOTHING_NEW = m.DIFF(Zxid(0, 0))
-Word = TypeVar("Word")
 
 
 class HungUp(Exception):
@@ -62,7 +61,7 @@ class PeerConnection:
         """Send messages, or any bytes."""
         self._writer.write(b"".join(each if isinstance(each, bytes) else encode_packet(each) for each in words))
 
-    async def hear(self, *kinds: type[Word]) -> Word:
+    async def hear[Word](self, *kinds: type[Word]) -> Word:
         """Wait for a message of these kinds, and skip others. Raises HungUp."""
         while True:
             while self._next:
@@ -131,7 +130,7 @@ class ScriptedEnsemble:
                     if said.state is State.LOOKING:
                         vote = Vote(said.vote.peer_epoch, said.vote.zxid, candidate)
                         writer.write(encode_notification(Notification(State.LOOKING, vote, said.election_epoch), ""))
-            except (EOFError, ConnectionError):
+            except EOFError, ConnectionError:
                 writer.close()
 
         async def take(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:

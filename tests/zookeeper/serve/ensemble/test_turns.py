@@ -133,8 +133,8 @@ def test_proposals_that_come_meanwhile_are_logged_in_their_order(tmp_path: Path)
             line = await learners.get()
             missed = bus.encode_packet(Missed(tuple(map(creation, range(1, MANY + 1)))))
             await lead_until_it_serves(line, 2, bus.encode_packet(m.DIFF(Zxid(1, MANY))) + missed)
-            for txn in new:  # some come while the process waits, and the last of these in the turn in which it goes on
-                line.say(m.PROPOSAL(txn))
+            for write in new:  # some come while the process waits, and the last of these in the turn when it goes on
+                line.say(m.PROPOSAL(write))
                 await asyncio.sleep(0)
             line.say(*(m.COMMIT(txn.zxid) for txn in new), m.PING(Zxid(2, 0)))
             await line.hear(m.PING)

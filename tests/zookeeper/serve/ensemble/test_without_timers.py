@@ -176,7 +176,7 @@ def can_write(wire: Wire) -> bool:
         wire.read_frame()
         wire.call(OpCode.sync, r.SyncRequest("/"))
         return wire.call(OpCode.set_data, SET_ROOT)[0].err == Code.OK
-    except (Closed, ConnectionError):
+    except Closed, ConnectionError:
         return False
 
 

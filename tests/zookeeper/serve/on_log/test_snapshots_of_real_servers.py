@@ -54,7 +54,7 @@ def answer_to(request: Callable[..., Any], *arguments: Any) -> Any:
     def is_answered() -> bool:
         try:
             answers.append(request(*arguments).get(timeout=10))
-        except (KazooException, KazooTimeoutError):
+        except KazooException, KazooTimeoutError:
             return False
         return True
 

@@ -11,7 +11,7 @@ a verb is written in both forms: ``{who} {who:is|are} elected``.
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from typing import Any, Generic, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, Disconnected, View
 from consensus_lab.language.sentences import tr
@@ -30,8 +30,6 @@ from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import State
 from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.reading import running
-
-Server = TypeVar("Server", bound=Elector)
 
 # Messages and timers are listed by name, because ZAB has classes of its own for them.
 CONNECTION_LOSSES = {"Closed", "Disconnected"}
@@ -63,7 +61,7 @@ def say(event: Event) -> str | None:
 # -- the results of a round ------------------------------------------------------------
 
 
-class Change(NamedTuple, Generic[Server]):
+class Change[Server: Elector](NamedTuple):
     """A server with its state before a round (`old`) and after it (`new`)."""
 
     address: Address
@@ -71,7 +69,7 @@ class Change(NamedTuple, Generic[Server]):
     new: Server
 
 
-def compared(
+def compared[Server: Elector](
     before: View, after: View, server_class: type[Server]
 ) -> list[Change[Server]]:
     """Return the old and the new state of each server that is up in both views."""

@@ -11,7 +11,7 @@ from __future__ import annotations
 import sys
 from collections.abc import Callable, Sequence
 from random import Random
-from typing import NamedTuple, TypeVar
+from typing import NamedTuple
 
 from consensus_lab.grading.promises.single_node import pick, up_to
 from consensus_lab.grading.promises.trial import Trial
@@ -24,7 +24,6 @@ from consensus_lab.protocols.raft.teaching.exercises.judged_server import (
     common_length,
 )
 
-T = TypeVar("T")
 SIZES = (3, 5, 4, 2, 3, 5, 6, 7, 11)
 """The sizes of clusters."""
 COMMANDS = (b"a", b"a", b"b", None)
@@ -86,7 +85,7 @@ class Environment:
             log=list(log),
         )
 
-    def pick(self, options: Sequence[T]) -> T:
+    def pick[T](self, options: Sequence[T]) -> T:
         """Choose one of the options at random, and record the choice in the trial.
 
         The choice comes from our own generator. The library hypothesis would build most

@@ -11,7 +11,7 @@ student. So the checks with the most specific explanations come first.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from typing import Any, TypeVar
+from typing import Any
 
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.single_node import Short, SingleNode
@@ -33,7 +33,6 @@ from consensus_lab.protocols.raft.variants import WithoutNoOp
 
 RPCS = (m.RequestVote, m.RequestVoteReply, m.AppendEntries, m.AppendEntriesReply)
 TIMEOUT = m.ElectionTimeout()
-_Reply = TypeVar("_Reply", m.RequestVoteReply, m.AppendEntriesReply)
 
 
 def common_length(log: Sequence[m.Entry], other_log: Sequence[m.Entry]) -> int:
@@ -167,12 +166,14 @@ class JudgedServer(SingleNode):
             )
             self.trial.fail_plainly(mistake, why, due.has("log", self.expected.log))
 
-    def require_reply(self, sender: Address, reply_class: type[_Reply]) -> _Reply:
+    def require_reply[Reply: (m.RequestVoteReply, m.AppendEntriesReply)](
+        self, sender: Address, reply_class: type[Reply]
+    ) -> Reply:
         """Return the reply to a request. There must be one, with the current term."""
         # `self.turn` records the student's last step, and `must(condition, why)` fails
         # the test with the sentence `why` unless the condition holds.
         sent = self.turn.sent(*RPCS)
-        replies: list[_Reply] = self.turn.sent(reply_class, to=sender)
+        replies: list[Reply] = self.turn.sent(reply_class, to=sender)
         why = tr(
             "The sender needs exactly one {kind}, because even a rejection tells it "
             "the term.",

@@ -99,7 +99,7 @@ def _registered_address(data: bytes) -> tuple[object, object] | None:
     try:
         instance = json.loads(data)
         return instance["address"], instance["port"]
-    except (ValueError, TypeError, KeyError):
+    except ValueError, TypeError, KeyError:
         return None
 
 

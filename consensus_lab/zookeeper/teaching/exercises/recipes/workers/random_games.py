@@ -119,7 +119,7 @@ class RandomGames:
         """Return the probability of an interruption. It falls with the square root of the visits to this place."""
         weight = 2 if is_write else 1
         chance: float = min(0.7, weight / self.visits[place] ** 0.5)
-        chance /= 3**paused_count  # An interruption during another one is possible, but less likely.
+        chance /= 3.0**paused_count  # An interruption during another one is possible, but less likely.
         masters_may_fail = MASTER in self.trouble.mortal
         if place.role == WORKER and masters_may_fail:
             chance /= 3  # This stage is about the masters, and the workers have had a stage of their own.
