@@ -9,7 +9,6 @@ import ast
 import builtins
 import io
 import re
-import sys
 import textwrap
 import threading
 import tokenize
@@ -198,7 +197,7 @@ def long_strings(lines: list[str]) -> Iterator[range]:
 def _rows_of_open_string(lines: list[str]) -> int:
     """The number of further lines over which the strings of the first line go on."""
     further_rows = 0
-    depth = 0  # From Python 3.12 on, an f-string consists of several tokens.
+    depth = 0  # An f-string consists of several tokens.
     for token in tokens_of(lines):
         kind = tokenize.tok_name[token.type]
         if kind.endswith("STRING_START"):
@@ -284,7 +283,7 @@ def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder
     blamed: dict[Block, Flaw] = {}
     for block in blocks:
         known_flaw = next((flaw for flaw in known_flaws if flaw.line - 1 in block.rows and not flaw.alias), None)
-        flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known, skips_hints=bool(known_flaws))
+        flaw = known_flaw or _syntax_flaw(block) or _unknown_name(block, known)
         if flaw is not None:
             blamed[block] = flaw
     flaws = tuple(sorted([*failed_imports.values(), *blamed.values()], key=lambda flaw: flaw.line))
@@ -312,7 +311,7 @@ def set_aside_broken(text: str, known_flaws: tuple[Flaw, ...] = ()) -> Remainder
                 blamed[block] = cause
                 waiting.append((names[block], cause))
     text = _with_blocks_replaced(text, dict.fromkeys(blamed, ""))
-    return Remainder(_with_hints_quoted(text, provided, set(lost)), flaws, lost)
+    return Remainder(text, flaws, lost)
 
 
 def _type_hints(tree: ast.AST) -> set[ast.expr]:
@@ -323,21 +322,6 @@ def _type_hints(tree: ast.AST) -> set[ast.expr]:
             hints.add(function.returns)
             hints.update(node.annotation for node in ast.walk(function) if isinstance(node, ast.arg | ast.AnnAssign))
     return {hint for hint in hints if hint is not None and hint.lineno == hint.end_lineno}
-
-
-def _with_hints_quoted(text: str, provided: set[str], lost: set[str]) -> str:
-    """Put quotes around each type hint that uses a missing name, since Python before 3.14 would look that name up."""
-    if syntax_error_in(text):
-        return text
-    lines = lines_of(text)
-    for hint in sorted(_type_hints(_tree_of(text)), key=lambda hint: hint.col_offset, reverse=True):
-        names = _used_names(hint)
-        if names & lost or not ("*" in provided or names <= provided):
-            line = lines[hint.lineno - 1].encode(errors="replace")  # The parser counts columns in bytes.
-            before = line[: hint.col_offset].decode()
-            after = line[hint.end_col_offset :].decode()
-            lines[hint.lineno - 1] = f"{before}{ast.unparse(hint)!r}{after}"
-    return "".join(lines)
 
 
 def _with_blocks_replaced(text: str, replacements: Mapping[Block, str]) -> str:
@@ -433,17 +417,13 @@ def _syntax_flaw(block: Block) -> Flaw | None:
     return Flaw(block.name, line, lines_of(block.source)[line - 1 - block.rows.start].strip(), error)
 
 
-def _unknown_name(block: Block, known: set[str], *, skips_hints: bool) -> Flaw | None:
-    """Find a name that is looked up during loading and is defined nowhere, such as `self` outside of a method.
-
-    Once loading has failed, the caller `skips_hints`, because their names may be those of a misspelled import.
-    """
+def _unknown_name(block: Block, known: set[str]) -> Flaw | None:
+    """Find a name that is looked up during loading and is defined nowhere, such as `self` outside of a method."""
     if "*" in known:  # `from helpers import *` may define any name.
         return None
     tree = _tree_of(block.source)
     defined = known | _names_bound_in(tree)
-    evaluates_annotations = not skips_hints and "annotations" not in known and sys.version_info < (3, 14)
-    for name in _looked_up_on_loading(tree, evaluates_annotations):
+    for name in _looked_up_on_loading(tree):
         if name.id not in defined and not name.id.startswith("__"):
             error = NameError(f"name {name.id!r} is not defined", name=name.id)
             code = lines_of(block.source)[name.lineno - 1].strip()
@@ -451,7 +431,7 @@ def _unknown_name(block: Block, known: set[str], *, skips_hints: bool) -> Flaw |
     return None
 
 
-def _looked_up_on_loading(node: ast.AST, evaluates_annotations: bool) -> Iterator[ast.Name]:
+def _looked_up_on_loading(node: ast.AST) -> Iterator[ast.Name]:
     """The names that are certain to be looked up when a statement is loaded. Branches and methods may never run."""
     if isinstance(node, ast.Name):
         yield node
@@ -459,12 +439,12 @@ def _looked_up_on_loading(node: ast.AST, evaluates_annotations: bool) -> Iterato
         is_conditional = field in ("body", "orelse", "handlers", "cases", "elt", "ifs")
         if is_conditional and not isinstance(node, ast.Module | ast.ClassDef):
             continue
-        if field in ("annotation", "returns") and not evaluates_annotations:
+        if field in ("annotation", "returns"):  # Python evaluates these only on demand.
             continue
         children = value if isinstance(value, list) else [value]
         for child in children[:1] if isinstance(node, ast.BoolOp) else children:
             if isinstance(child, ast.AST):
-                yield from _looked_up_on_loading(child, evaluates_annotations)
+                yield from _looked_up_on_loading(child)
 
 
 # -- restoring a class -------------------------------------------------------------------------------------------------
@@ -624,19 +604,16 @@ def solution_in(text: str, name: str, rules: Sequence[str]) -> Solution | None:
     return None
 
 
-# -- parsing in one thread at a time -----------------------------------------------------------------------------------
-# `lesson check` grades in several threads. CPython 3.11 has one counter for the depth of all syntax trees that are
-# being built. If the garbage collector lets another thread run and parse meanwhile, `ast.parse` raises SystemError.
+# -- parsing -----------------------------------------------------------------------------------------------------------
 
 _ONE_AT_A_TIME = threading.RLock()
+"""`lesson check` grades in several threads, and `warnings.catch_warnings` changes the filters of them all."""
 
 
 def parse(source: str | bytes) -> ast.Module:
-    """Like `ast.parse`, but safe to call from several threads, and on a text that carries stray bytes."""
-    with _ONE_AT_A_TIME:
-        return ast.parse(_readable(source) if isinstance(source, str) else source)
+    """Like `ast.parse`, but it also takes a text that carries stray bytes."""
+    return ast.parse(_readable(source) if isinstance(source, str) else source)
 
 
 def parse_expression(source: str) -> ast.expr:
-    with _ONE_AT_A_TIME:
-        return ast.parse(source, mode="eval").body
+    return ast.parse(source, mode="eval").body

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import inspect
+from annotationlib import Format
 from collections.abc import Callable
 from functools import cache
-from importlib import import_module
 from types import CodeType
 from typing import Any
 
@@ -44,12 +44,9 @@ def names_are_listed() -> bool:
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
     """Like `inspect.signature`, but it also works if an annotation names something that does not exist.
 
-    Python allows that since 3.14. All annotations of such a function are returned as text.
+    All annotations of such a function are returned as text.
     """
     try:
         return inspect.signature(function)
     except NameError:
-        # The module and the keyword exist only from 3.14 on. Written like this, they pass a type check for older
-        # versions.
-        as_text: dict[str, Any] = {"annotation_format": import_module("annotationlib").Format.STRING}
-        return inspect.signature(function, **as_text)
+        return inspect.signature(function, annotation_format=Format.STRING)

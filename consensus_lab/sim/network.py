@@ -15,7 +15,7 @@ from consensus_lab.kernel import Address, Disconnected, Links, message
 from consensus_lab.kernel.message import maker, value
 from consensus_lab.kernel.notation import alike, render
 
-# Each step asks for these several times, and Python 3.11 is slow to find a member of an enum.
+# Each step asks for these several times, and a global name is found faster than a member of an enum.
 BAG = Links.BAG
 FIFO = Links.FIFO
 

@@ -141,7 +141,7 @@ def _process_pool(worker_count: int) -> Iterator[ProcessPoolExecutor]:
     try:
         yield pool
     except BaseException:
-        # `shutdown` would wait for the running batches, and `pool.terminate_workers` exists only since Python 3.14.
+        # `shutdown` would wait for the running batches, and after `terminate_workers` it would not wait at all.
         workers = set(multiprocessing.active_children()) - unrelated_children
         for worker in workers:
             worker.terminate()

@@ -6,7 +6,6 @@ import asyncio
 import os
 import re
 import signal
-import sys
 import unicodedata
 from collections.abc import Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, contextmanager, suppress
@@ -106,8 +105,7 @@ class KeysInOrder(App[None]):
 
     def run_test(self, **options: Any) -> AbstractAsyncContextManager[Pilot[None]]:  # type: ignore[override]
         """Start tasks eagerly under a test's pilot, too. Textual does that only in a real run, which hides bugs."""
-        if sys.version_info >= (3, 12):
-            asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
         return super().run_test(**options)
 
     @contextmanager

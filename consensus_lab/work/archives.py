@@ -245,7 +245,7 @@ def _utf8_name_of(member: zipfile.ZipInfo) -> str | None:
     if member.flag_bits & UTF8_NAME_FLAG:
         return member.filename
     encoded = member.orig_filename.encode("cp437")
-    # Some programs add the name in UTF-8, after a checksum of the other name. Python 3.11 ignores that field.
+    # Some programs add the name in UTF-8, after a checksum of the other name. Python doesn't say if it has used it.
     header = re.search(b"up(..)\x01" + re.escape(zlib.crc32(encoded).to_bytes(4, "little")), member.extra, re.DOTALL)
     if header:
         end = header.end(1) + int.from_bytes(header[1], "little")

@@ -47,6 +47,5 @@ def test_a_function_that_is_not_imported_yet_may_use_anything() -> None:
     assert REVEALING & names_used(defined("lazy from elsewhere import helper\ndef rule(self): helper(self)"))
 
 
-@pytest.mark.skipif(sys.version_info < (3, 14), reason="before Python 3.14 such a function cannot be defined")
 def test_an_annotation_may_name_what_does_not_exist() -> None:
     assert signature_of(defined("def rule(vote: Vote) -> Reply: ...")).return_annotation == "Reply"

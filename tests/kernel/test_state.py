@@ -1,12 +1,11 @@
 """What cannot be part of a node's state is refused by name, and the rest survives copying, renaming and printing."""
 
 import builtins
-import sys
 import threading
 from collections import defaultdict
 from dataclasses import dataclass, field
 from functools import cache, lru_cache
-from itertools import chain, cycle, islice, repeat
+from itertools import chain, cycle, repeat
 from random import Random
 from types import MappingProxyType
 from typing import Any
@@ -214,15 +213,8 @@ def test_a_built_in_value_that_cannot_change_is_shared(value):
     assert freeze_process(Bank(0, value)) in {freeze_process(Bank(0, value))}
 
 
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")  # Python 3.12 and 3.13 warn before they pickle these
 @pytest.mark.parametrize("make", [lambda: cycle("ab"), lambda: chain("a", "b"), lambda: repeat("a", 2)])
-def test_an_iterator_of_itertools_is_copied_or_refused_by_name(make):
+def test_an_iterator_of_itertools_is_refused_by_name(make):
     bank = Bank(0, make())
-    if sys.version_info >= (3, 14):
-        with pytest.raises(UnsupportedState, match=r"^Bank.ledger holds a (cycle|chain|repeat),"):
-            bank.clone()
-        return
-    copy = bank.clone()
-    next(copy.ledger)
-    assert freeze_process(copy) != freeze_process(bank)
-    assert list(islice(bank.ledger, 2)) == list(islice(make(), 2))
+    with pytest.raises(UnsupportedState, match=r"^Bank.ledger holds a (cycle|chain|repeat),"):
+        bank.clone()

@@ -124,5 +124,5 @@ def test_windows_selector_hears_every_socket_beyond_the_limit_of_one_call(monkey
                 await waiting[number]
             return [task.result() for task in waiting]
 
-    heard = event_loop.run_on(event_loop.WindowsLoop, echoes())
+    heard = event_loop.run_on(event_loop.windows_loop, echoes())
     assert b"".join(heard) == b"01234567"

@@ -14,7 +14,6 @@ import select
 import selectors
 import signal
 import sys
-import time
 from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from typing import Any
@@ -82,21 +81,13 @@ def _select_among(keys: list[selectors.SelectorKey], timeout: float) -> ReadySoc
     return ready
 
 
-class WindowsLoop(asyncio.SelectorEventLoop):
-    """An event loop with a precise clock. Before Python 3.13 the usual one has steps of 16 ms, so timers fire early."""
-
-    def __init__(self) -> None:
-        super().__init__(WindowsSelector())
-        # asyncio fires a timer up to this much early. The attribute is private, and from 3.13 on we need not set it.
-        self._clock_resolution = time.get_clock_info("perf_counter").resolution
-
-    def time(self) -> float:
-        return time.perf_counter()
+def windows_loop() -> asyncio.AbstractEventLoop:
+    return asyncio.SelectorEventLoop(WindowsSelector())
 
 
 def plain_loop() -> asyncio.AbstractEventLoop:
     """Create an event loop of the standard library."""
-    return WindowsLoop() if WINDOWS else asyncio.SelectorEventLoop()
+    return windows_loop() if WINDOWS else asyncio.SelectorEventLoop()
 
 
 def fastest_loop() -> asyncio.AbstractEventLoop:

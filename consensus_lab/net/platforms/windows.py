@@ -45,8 +45,6 @@ EXTENDED_LIMITS = struct.Struct("16xI124x" if IS_64_BIT else "16xI92x")
 """The structure JOBOBJECT_EXTENDED_LIMIT_INFORMATION. We set only its flags, and leave all other fields at zero."""
 
 FUNCTIONS_THAT_RETURN_HANDLES = ("CreateFileW", "CreateJobObjectW", "OpenProcess")
-TICKS_FROM_1601_TO_1970 = 116_444_736_000_000_000
-"""Windows counts time in ticks of 100 ns since the year 1601."""
 READ_AT_ONCE = 1 << 20  # bytes
 
 _ctypes: Any = ctypes  # on other systems, the type checker does not know the parts of ctypes that are for Windows
@@ -59,13 +57,6 @@ def _kernel32() -> Any:
     for name in FUNCTIONS_THAT_RETURN_HANDLES:
         getattr(library, name).restype = ctypes.c_ssize_t
     return library
-
-
-def precise_time_ns() -> int:
-    """Return the time as `time.time_ns` does, but precise to the microsecond."""
-    ticks = c_int64()
-    _kernel32().GetSystemTimePreciseAsFileTime(ctypes.byref(ticks))
-    return (ticks.value - TICKS_FROM_1601_TO_1970) * 100
 
 
 def _call(name: str, *arguments: object) -> int:

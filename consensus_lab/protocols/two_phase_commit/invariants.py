@@ -184,7 +184,7 @@ class Voter(Protocol):
 def is_voter(process: object) -> TypeGuard[Voter]:
     """Return the same as ``isinstance(process, Voter)``.
 
-    This is written for speed: that call takes 10 microseconds on Python 3.11.
+    This is written for speed: that call is slow for a runtime protocol.
     """
     return (
         hasattr(process, "willing")

@@ -27,10 +27,7 @@ def npm_package(name: str, version: str) -> Path | str:
 
 
 def unpack(archive: Path, folder: Path) -> None:
-    """Write the plain files of an npm package into this folder, and nothing outside it.
-
-    `extractall` is that safe only with a filter, which Python has had since 3.11.4. Debian 12 has 3.11.2.
-    """
+    """Write the plain files of an npm package into this folder, and nothing outside it. Links are left out."""
     folder.mkdir()
     with tarfile.open(archive) as tar:
         for member in tar:

@@ -357,8 +357,6 @@ def _error_handled_by_thread(thread: threading.Thread) -> BaseException | None:
     if current_exceptions is None:
         return None
     error = current_exceptions().get(thread.ident or 0)
-    if isinstance(error, tuple):  # before Python 3.12, it is a tuple of the class, the error and the traceback
-        error = error[1]
     return error if isinstance(error, BaseException) else None
 
 

@@ -100,7 +100,6 @@ def waits(view) -> bool:
     return not view.processes["n1"].gave_up
 
 
-@pytest.mark.filterwarnings("ignore::DeprecationWarning")  # Python 3.12 and 3.13 warn before they pickle a cycle
 @pytest.mark.parametrize("counter", COUNTERS)
 def test_a_rule_that_counts_outside_its_fields_is_not_judged(tmp_path: Path, counter: str):
     with pytest.raises(NotProved, match=r"n1 changes \S+, which is shared by all nodes") as refused:

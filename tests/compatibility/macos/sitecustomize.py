@@ -131,5 +131,4 @@ vars(resource).update(getrusage=usage_in_bytes)
 sys.__class__ = Sys
 sys.addaudithook(audit)
 
-if hasattr(os, "process_cpu_count"):  # since Python 3.13
-    os.process_cpu_count = os.cpu_count  # Python itself does this on a system without `sched_getaffinity`.
+os.process_cpu_count = os.cpu_count  # Python itself does this on a system without `sched_getaffinity`.

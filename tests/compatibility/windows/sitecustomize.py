@@ -100,5 +100,4 @@ sys.modules[kernel32.__name__] = kernel32
 builtins.__import__ = import_as_on_windows
 sys.addaudithook(refuse_file_names)
 
-if hasattr(os, "process_cpu_count"):  # since Python 3.13
-    os.process_cpu_count = os.cpu_count  # Python itself does this on a system without `sched_getaffinity`.
+os.process_cpu_count = os.cpu_count  # Python itself does this on a system without `sched_getaffinity`.

@@ -20,9 +20,7 @@ def stage(stage_server: Running) -> Stage:
     return Stage(stage_server)
 
 
-TASK_FACTORIES = {"lazy": None}
-if hasattr(asyncio, "eager_task_factory"):  # since Python 3.12
-    TASK_FACTORIES["eager"] = asyncio.eager_task_factory
+TASK_FACTORIES = {"lazy": None, "eager": asyncio.eager_task_factory}
 
 
 @pytest.fixture(scope="module", params=TASK_FACTORIES)

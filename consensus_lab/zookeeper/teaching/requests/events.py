@@ -31,7 +31,6 @@ from zlib import crc32
 import consensus_lab
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.net.platforms import WINDOWS, windows
 from consensus_lab.net.platforms.disk import open_file, write_all
 from consensus_lab.net.right_of_way import give_way
 from consensus_lab.presentation.picture import Field, Tone
@@ -42,7 +41,6 @@ FORMAT = "consensus-lab requests"
 VERSION = 1
 BEGINNING = f'{{"format":"{FORMAT}"'.encode()
 FULL = 2 * 1024 * 1024  # bytes of one file
-IS_COARSE = time.get_clock_info("time").resolution > 1e-5  # on Windows before Python 3.13: up to 16 ms
 PACKAGE = Path(consensus_lab.__file__).parent
 WAYS = ("alone", "zab", "log")
 """How a server makes a write durable: on its own disk, by ZAB, or by the replicated log of --log."""
@@ -90,8 +88,7 @@ class Event(NamedTuple):
 
 def now() -> int:
     """Return the time for an event, in microseconds. It decides the order of the steps of different servers."""
-    nanoseconds = windows.precise_time_ns() if WINDOWS and IS_COARSE else time.time_ns()
-    return nanoseconds // 1000
+    return time.time_ns() // 1000
 
 
 def code_of(function: Function) -> CodeType:

@@ -182,8 +182,6 @@ class ValueFreezer:
         # y = 1, so we also record the names of the variables that have a value.
         frame_locals = frame.f_locals
         variables = dict(frame_locals)
-        if type(frame_locals) is dict:
-            frame_locals.clear()  # before Python 3.13 this is a copy, which would keep old values alive
 
         # The "referents" are all objects that the frame refers to. We want those in its variables and on its stack, so
         # we drop its globals, its built-ins, its code and the frame's own bookkeeping.
