@@ -20,6 +20,7 @@ from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.grading.runner.probes import tracing
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.context import Effect
+from consensus_lab.kernel.introspection import signature_of
 
 
 @dataclass
@@ -183,7 +184,7 @@ class Recording:
 
 def _named(rule: Callable[..., object], arguments: Sequence[object], keywords: dict[str, object]) -> dict[str, object]:
     """The arguments of a call by the names of their parameters."""
-    _self, *parameters = inspect.signature(rule).parameters
+    _self, *parameters = signature_of(rule).parameters
     return dict(zip(parameters, arguments, strict=False)) | keywords
 
 
