@@ -21,8 +21,6 @@ from consensus_lab.grading.workbook import Workbook
 
 Case = tuple[dict[str, str], dict[str, str]]
 """The files, and what they answer to each exercise that they concern."""
-REWORDED = {"iterable argument is empty": "arg is an empty sequence"}
-"""Python's own errors, which the browser's version words otherwise than 3.11."""
 
 
 def files_of(project: Lesson, answer: bank.Answer) -> dict[str, str]:
@@ -66,8 +64,6 @@ def wrong(lesson: Lesson, only: str) -> Iterator[Case]:
 def steady(message: str) -> str:
     """Its first sentence. At which of its lines an endless loop is stopped is chance, also on the command line."""
     sentence = message.partition("\n")[0]
-    for newer, older in REWORDED.items():
-        sentence = sentence.replace(newer, older)
     return re.sub(r"line \d+", "line N", sentence) if "a loop that never ends?" in sentence else sentence
 
 
