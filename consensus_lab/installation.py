@@ -108,10 +108,10 @@ def python_command(*arguments: str, with_working_folder: bool = False) -> list[s
 
 NEEDED = {
     "book": "beautifulsoup4>=4.13 pypdf>=6",
-    "cluster": "distributed>=2025.1",
+    "cluster": "distributed>=2026.8",
     "metrics": "prometheus-client>=0.21",
     "site": "jieba>=0.42.1",
-    "snappy": "cramjam>=2.8",
+    "snappy": "cramjam>=2.11",
     "tls": "cryptography>=42",
     "web": "textual-serve>=1.1.3,<2",
 }

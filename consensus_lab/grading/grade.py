@@ -177,7 +177,7 @@ def grade_stages(
 
 def _require_pytest() -> None:
     if importlib.util.find_spec("pytest") is None:
-        raise GraderFailed(tr("grading needs pytest: {command}", command=command_to_install("pytest>=8,<10")))
+        raise GraderFailed(tr("grading needs pytest: {command}", command=command_to_install("pytest>=8.4.2,<10")))
 
 
 def _with_precautions(
