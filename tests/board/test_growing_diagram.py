@@ -18,6 +18,7 @@ from consensus_lab.protocols.zab import messages as zab_messages
 from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.sim import Crash, Drop
+from consensus_lab.sim.reading import read_choice
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.board.sheet import tone_style
@@ -529,3 +530,11 @@ def test_every_round_says_what_the_board_says_and_fits_a_small_window(story):
         assert (len(drawing.lines), drawing.overflow, "▍" in drawing.plain()) == (24, False, True), drawing.plain()
         if story.startswith(FOUR_PROTOCOLS):
             assert list(small.arrows_without_their_words()) == [], drawing.plain()
+
+
+def test_a_mark_names_a_node_once_even_if_the_board_says_its_number_twice():
+    model = diagram_of("zab/new-leader", at=5)
+    for fault, rounds in (("partition n2 | n1 n3", 7), ("heal all", 8)):
+        model.take(read_choice(fault, model.world))
+        after_rounds(model, rounds)
+    assert "n1 n2: epoch 3" in rows_of(model).splitlines()

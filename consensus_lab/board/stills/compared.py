@@ -86,7 +86,8 @@ def _mark_of_holders(marks: Sequence[StillEvent], thinker: Address, caption: str
         return mark.lane != thinker, not is_named, mark.name != "fact", mark.step
 
     best = min(marks, key=remoteness)
-    return for_all_of([mark.lane for mark in marks if (mark.text, mark.step) == (best.text, best.step)], best)
+    holders = dict.fromkeys(mark.lane for mark in marks if (mark.text, mark.step) == (best.text, best.step))
+    return for_all_of(list(holders), best)
 
 
 def for_all_of(nodes: Sequence[Address], mark: StillEvent) -> StillEvent:
