@@ -51,7 +51,7 @@ def require_engine(engine: str) -> None:
     if engine not in ENGINES:
         raise ValueError(f"engine must be one of {', '.join(ENGINES)}, not {engine!r}")
     if engine == "numpy" and not has_numpy():
-        raise ValueError(f"engine numpy needs numpy, which is not installed: {command_to_install('numpy')}")
+        raise ValueError(f"engine numpy needs numpy, which is not installed: {command_to_install('numpy>=2')}")
 
 
 def available_cores() -> int:
