@@ -112,7 +112,7 @@ def _attributes_stored(code: CodeType, owner: str) -> Iterator[str]:
     instructions = (each for each in dis.get_instructions(code) if each.opname != "EXTENDED_ARG")
     for load, store in pairwise(instructions):
         if store.opname == "STORE_ATTR" and ("LOAD_FAST" in load.opname or load.opname == "LOAD_DEREF"):
-            # Since Python 3.13, one instruction may load two variables.
+            # One instruction may load two variables.
             variable = load.argval[-1] if isinstance(load.argval, tuple) else load.argval
             if variable == owner:
                 yield store.argval
