@@ -14,7 +14,7 @@ TIMES    ?= $(CACHE)/consensus-lab/cpu-times/$@.tsv
 # pip would spend a minute on compiling modules that nobody imports. Python compiles the others when they are first used.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: help lab serve test test-all soak soak-fixed soak-moved test-ensemble test-macos test-windows check sentences site book bench fuzz release
+.PHONY: help lab serve test test-all soak soak-fixed soak-moved test-ensemble test-macos test-windows check sentences handouts site book bench fuzz release
 help:
 	@echo "make lab       take the course in the terminal (ARGS: a scenario or a trace)"
 	@echo "make serve     open the course in a browser             (ARGS: options for consensus-lab site)"
@@ -29,6 +29,7 @@ help:
 	@echo "make test-windows   run real servers and grade all solutions with a Python for Windows, under Wine"
 	@echo "make check     lint, formatting, types, import layers, sizes, and unadopted changes in lessons/"
 	@echo "make sentences  list the sentences that lack a translation  (ARGS: a file, such as paxos)"
+	@echo "make handouts  copy the rules cards into the lessons' handouts again"
 	@echo "make site      build the course site                    (SITE_DIR: where, outside this folder;"
 	@echo "                                                        SITE_URL: its public address; SITE_EDIT: where to edit)"
 	@echo "make book      the same, with the chapters of each language as a PDF"
@@ -90,6 +91,9 @@ check: ready-test
 
 sentences: ready-test
 	@$(BIN)/python -m tests.sentences $(ARGS)
+
+handouts: ready-test
+	@$(BIN)/python -m tests.handouts
 
 site book: ready-test
 	@$(BIN)/python -m consensus_lab.site "$(SITE_DIR)" --url "$(SITE_URL)" --edit "$(SITE_EDIT)" $(if $(filter book,$@),--book)

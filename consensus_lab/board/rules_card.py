@@ -10,6 +10,7 @@ A variant of the protocol may have a card for the rules that it changes, such as
 from __future__ import annotations
 
 import re
+import textwrap
 from html import escape
 from pathlib import Path
 from typing import NamedTuple
@@ -22,6 +23,7 @@ from consensus_lab.scenarios.user_files import read_text, suggest
 
 MARKED = re.compile(r"`(?P<code>[^`]+)`|\*(?P<emphasis>[^\s*`](?:[^*`]*[^\s*`])?)\*")
 """The only markup in a cell: `code` and *emphasis*."""
+HANDOUT_WIDTH = 120
 
 
 class Table(NamedTuple):
@@ -97,9 +99,34 @@ def _markup_as_html(match: re.Match[str]) -> str:
     return f"<em>{match['emphasis']}</em>"
 
 
+def card_anchor(variant: str = "") -> str:
+    """The anchor of a rules card in its chapter."""
+    return f"rules-card-{variant}" if variant else "rules-card"
+
+
 def card_html(name: str, variant: str = "") -> str:
     """A protocol's rules card as HTML, for its chapter."""
     title, parts = rules_card(name, variant)
-    anchor = f"rules-card-{escape(variant)}" if variant else "rules-card"
+    anchor = escape(card_anchor(variant))
     heading = f'<p class="rules-card-title">{escape(title)}</p>'
     return "\n".join([f'<div class="rules-card" id="{anchor}">', heading, *map(table_html, parts), "</div>"])
+
+
+def card_markdown(name: str, variant: str = "") -> str:
+    """The parts of a rules card as Markdown, for a handout. They are lists, because an editor can't wrap a table."""
+    _title, parts = rules_card(name, variant)
+    paragraphs = []
+    for part in parts:
+        paragraphs.append(f"**{part.caption}**")
+        paragraphs.append("\n".join(_list_item(when, then) for when, then in part.rows))
+    return "\n\n".join(paragraphs)
+
+
+def _list_item(when: str, then: str) -> str:
+    """One row of a card, with its rule indented below its case. Chinese has no spaces at which a line may break."""
+    if language() == "zh":
+        return f"- {when}\n    - {then}"
+    wrapper = textwrap.TextWrapper(
+        HANDOUT_WIDTH, initial_indent="    - ", subsequent_indent="      ", break_on_hyphens=False
+    )
+    return f"- {when}\n{wrapper.fill(then)}"

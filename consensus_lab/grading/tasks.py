@@ -22,6 +22,13 @@ RECIPE_LIMITS = (
 )
 """What the code of a ZooKeeper client can't use. It is shown with the calls of every such exercise."""
 REAL_SERVERS = re.compile(r"^## (?:On real servers|.*\{#on-real-servers\})\n((?:(?!## ).*\n)*)", re.MULTILINE)
+KIND_OF_EXERCISE = re.compile(r"\A\n\*\*(Main exercise|Further exercise|主要练习|深入练习)\*\*\n")
+"""Matches the line below an exercise's heading that calls it main or further. It is not a part of the task."""
+CARD = re.compile(
+    r"^<!-- begin card (?P<protocol>[\w-]+)(?: (?P<variant>[\w-]+))? -->\n.*?^<!-- end card -->$",
+    re.MULTILINE | re.DOTALL,
+)
+"""Matches the copy of a protocol's rules card in a handout. `make handouts` writes the text between the comments."""
 
 
 def heading_pattern(exercise: Exercise) -> str:
@@ -34,7 +41,7 @@ def task_of(exercise: Exercise, readme: str) -> str:
     text = readme + "\n"
     section_pattern = heading_pattern(exercise) + r"((?:(?!###? ).*\n)*)"  # the lines up to the next heading
     if section := re.search(section_pattern, text, re.MULTILINE):
-        return section[1]
+        return KIND_OF_EXERCISE.sub("", section[1])
     item_pattern = (
         rf"^\d+\. \*\*`?{exercise.name}\b.*?\*\*"  # a numbered item that begins with the name in bold
         r"(.*\n(?: .*\n|\n)*)"  # the rest of its line, and the indented or empty lines below

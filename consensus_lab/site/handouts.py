@@ -8,8 +8,9 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.board.rules_card import card_anchor, rules_card
 from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
-from consensus_lab.grading.tasks import heading_pattern
+from consensus_lab.grading.tasks import CARD, heading_pattern
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.site.chapters import address_of
@@ -306,9 +307,20 @@ def whole_handout(lesson: Lesson) -> str:
     """Return the README with each guide below it. Links from one file to another become links within the page."""
     # A guide is a further handout, such as raft.md. Skip its translations, such as raft.zh.md, which have two dots.
     guides = [name.removesuffix(".md") for name in lesson.guides if name.count(".") == 1]
-    if not guides:
-        return with_file_links(lesson, lesson.read(lesson.in_my_language("README.md")))
-    return with_file_links(lesson, "\n\n".join(_section(lesson, name, guides) for name in ("README", *guides)))
+    if guides:
+        text = "\n\n".join(_section(lesson, name, guides) for name in ("README", *guides))
+    else:
+        text = lesson.read(lesson.in_my_language("README.md"))
+    text = with_file_links(lesson, text)
+    # The chapters have our cards already. A teacher may have changed her copy of one, so that stays as it is.
+    return text if lesson.own else CARD.sub(_link_to_card, text)
+
+
+def _link_to_card(card: re.Match[str]) -> str:
+    """Return a link to a rules card in its chapter, which is named after the protocol."""
+    variant = card["variant"] or ""
+    title, _parts = rules_card(card["protocol"], variant)
+    return f"[{title}]({card['protocol']}.md#{card_anchor(variant)})"
 
 
 def _section(lesson: Lesson, name: str, guides: list[str]) -> str:
