@@ -1,20 +1,26 @@
 """What the handouts say is what a run shows, and their links lead to chapters."""
 
 import re
+from pathlib import Path
 
 import pytest
+from markdown_it import MarkdownIt
 
+from consensus_lab.board.rules_card import card_file, rules_card
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.schedules import Played
-from consensus_lab.grading.tasks import task_of
+from consensus_lab.grading.tasks import CARD, task_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols import paxos, zab
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
-from consensus_lab.site.handouts import RUNS, page
+from consensus_lab.scenarios.descriptor import descriptors
+from consensus_lab.site.handouts import RUNS, page, whole_handout
+from consensus_lab.site.workbench.data import described
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, story_in_marker
+from consensus_lab.work.unit_progress import in_order_of_steps, is_further, main_exercises
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.simulation.live_server import LiveServer, Received
@@ -28,6 +34,7 @@ from consensus_lab.zookeeper.teaching.simulation.messages import (
     Sync,
 )
 from tests.grading.lessons import rule_lessons
+from tests.handouts import handout_files, with_current_cards
 
 HANDOUTS = ("README.md", "README.zh.md")
 OF_ZOOKEEPER = pytest.mark.parametrize("lesson", lessons()[7:17], ids=lambda lesson: lesson.name)
@@ -186,6 +193,7 @@ EVERY_HANDOUT = pytest.mark.parametrize(
     ("lesson", "file"),
     [pytest.param(lesson, file, id=f"{lesson.name}-{file}") for lesson in lessons() for file in HANDOUTS],
 )
+HAND_IN = 'consensus-lab learn pack --all "Your Name"'
 CODE_OF_A_STEP = re.compile(
     r"starting code|(rule|code) that you (start|begin) with|already has (a correct|this rule)"
     r"|already written for you|\b(the step's|the step has|a later step)|press `f`|What is missing\?|Repair it\."
@@ -212,7 +220,7 @@ def test_how_to_work_begins_with_pytest_and_needs_no_copy(lesson: Lesson, file: 
     commands = commands_in(section)
     assert section.startswith("\n```sh\n")
     assert commands[0] == "pytest ."
-    assert {"consensus-lab learn hint .", "consensus-lab grade .", "consensus-lab learn pack . Ada"} <= set(commands)
+    assert {"consensus-lab learn hint .", "consensus-lab grade .", HAND_IN} <= set(commands)
     assert "`consensus-lab pytest .`" in section
     assert re.findall(r"^cd .*", handout, re.MULTILINE) == []
     # A lesson's name may lead to another copy, or make one. Only "." is always the folder that the student is in.
@@ -266,3 +274,112 @@ def test_a_handout_names_every_field_and_method_that_its_solutions_use(lesson: L
     solutions = lesson.read("solution.py")
     used = set(re.findall(r"\bself\.(\w+)", solutions)) - set(re.findall(r"\bdef (\w+)", solutions))
     assert sorted(name for name in used if not re.search(rf"\.{name}\b", known)) == []
+
+
+# -- the handout is enough ---------------------------------------------------------------------------------------------
+
+EVERY_HANDOUT_OF_RULES = pytest.mark.parametrize(
+    ("lesson", "file"),
+    [pytest.param(lesson, file, id=f"{lesson.name}-{file}") for lesson in rule_lessons() for file in HANDOUTS],
+)
+MARKS = {"README.md": ("**Main exercise**", "**Further exercise**"), "README.zh.md": ("**主要练习**", "**深入练习**")}
+ORDER = re.compile(r"\*\*(?:Begin with exercise|请从练习) ([^.。]+)")
+LIST_OF_FURTHER = re.compile(r"Exercises? ([\d, and]+) (?:is a|are) \*further\*|练习 ([\d、 和]+) 是\*深入练习\*")
+STEP_OF_THE_COURSE = re.compile(r"(main|same|last|exercise's) step|step by step|(主要|同样的|对应|一个)步骤")
+
+
+def numbers_in(text: str) -> list[int]:
+    return [int(number) for number in re.findall(r"\d+", text)]
+
+
+def test_the_cards_in_the_handouts_are_current():
+    outdated = [str(file) for file in handout_files() if with_current_cards(file) != file.read_text("utf-8")]
+    assert outdated == [], "run 'make handouts'"
+
+
+def test_an_outdated_card_is_rewritten_in_the_language_of_its_handout(tmp_path: Path):
+    handout = tmp_path / "README.zh.md"
+    handout.write_text("above\n\n<!-- begin card paxos -->\nold\n<!-- end card -->\n\n<!-- card: zab -->\n", "utf-8")
+    text = with_current_cards(handout)
+    assert text.startswith("above\n\n<!-- begin card paxos -->\n\n**状态与消息**\n")
+    assert text.endswith("\n\n<!-- end card -->\n\n<!-- card: zab -->\n")
+    assert "old" not in text
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_each_card_is_text_in_its_lesson_and_a_link_on_the_site(language: str):
+    protocols = [subject.name for subject in descriptors() if card_file(subject.name)]
+    assert "paxos" in protocols
+    for protocol in protocols:
+        lesson = find_lesson(protocol)
+        with speaking(language):
+            title, parts = rules_card(protocol)
+            handout = lesson.read(lesson.in_my_language("README.md"))
+            on_the_site = page(lesson)
+        rules = [rule for part in parts for _, rule in part.rows]
+        in_one_line = " ".join(handout.split())
+        assert [rule for rule in rules if rule not in in_one_line] == []
+        assert f"[{title}]({protocol}.md#rules-card)" in on_the_site
+        assert "begin card" not in on_the_site
+        assert f"**{parts[0].caption}**" not in on_the_site
+
+
+def test_a_teachers_lesson_keeps_its_cards_on_the_site(tmp_path: Path):
+    cards = "# Mine\n\n<!-- card: paxos -->\n\n<!-- begin card paxos -->\nMy own words.\n<!-- end card -->\n"
+    (tmp_path / "README.md").write_text(cards, "utf-8")
+    assert whole_handout(Lesson(tmp_path, own=True)) == cards
+
+
+@EVERY_HANDOUT_OF_RULES
+def test_a_handout_marks_its_exercises_and_orders_them_as_pytest_does(lesson: Lesson, file: str, tmp_path: Path):
+    handout = lesson.read(file)
+    main_mark, further_mark = MARKS[file]
+    main = main_exercises(lesson)
+    further = [exercise.number for exercise in lesson.exercises if is_further(exercise.name, main)]
+    in_order = [exercise.number for exercise in in_order_of_steps(start(lesson, tmp_path))]
+
+    in_one_line = " ".join(handout.split())
+    (stated_order,) = ORDER.findall(in_one_line)
+    assert numbers_in(stated_order) == [number for number in in_order if number not in further]
+    stated_further = LIST_OF_FURTHER.search(in_one_line)
+    assert numbers_in(stated_further[0] if stated_further else "") == further
+
+    for exercise in lesson.exercises if main else ():
+        (mark,) = re.findall(rf"^### {exercise.number}\. .*\n\n(.*)", handout, re.MULTILINE)
+        assert mark == (further_mark if exercise.number in further else main_mark), exercise.name
+        assert mark not in task_of(exercise, handout)
+
+
+@EVERY_HANDOUT
+def test_a_copied_handout_has_no_link_to_a_missing_file_and_no_marker(lesson: Lesson, file: str, tmp_path: Path):
+    assert ".md#rules-card" not in lesson.read(file)
+    start(lesson, tmp_path)
+    handout = (tmp_path / file).read_text("utf-8")
+    linked_files = re.findall(r"\]\(([^)#:]+)[#)]", handout)
+    assert [name for name in linked_files if not (tmp_path / name).is_file()] == []
+    assert "<!--" not in CARD.sub("", handout)
+
+
+@EVERY_HANDOUT_OF_RULES
+def test_a_handout_asks_for_no_click_and_has_one_meaning_of_step(lesson: Lesson, file: str):
+    text = " ".join(CARD.sub("", lesson.read(file)).split())
+    assert re.findall(r"\bclick|点一下|点击", text) == []
+    without_pytests_words = text.replace('calls "the main steps"', "").replace("称之为“主要步骤”", "")
+    assert STEP_OF_THE_COURSE.search(without_pytests_words) is None
+
+
+@EVERY_HANDOUT_OF_RULES
+def test_all_emphasis_in_a_handout_is_understood_by_an_editors_preview(lesson: Lesson, file: str):
+    """CommonMark is stricter than the site about an asterisk next to Chinese punctuation."""
+    blocks = MarkdownIt().parse(lesson.read(file))
+    texts = [piece.content for block in blocks for piece in block.children or () if piece.type == "text"]
+    assert [text for text in texts if "*" in text] == []
+
+
+@pytest.mark.parametrize("language", ["en", "zh"])
+def test_in_the_browser_a_prediction_has_no_instructions_for_typing(language: str):
+    with speaking(language):
+        exercises = described(find_lesson("zab"))["exercises"]
+    task = exercises[0]["task"]
+    assert "TRUNC" in task
+    assert re.findall(r"\bstory\.|foretell|dictionary|字典", task) == []

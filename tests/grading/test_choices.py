@@ -2,6 +2,7 @@
 
 import codecs
 import re
+import textwrap
 from pathlib import Path
 
 import pytest
@@ -17,34 +18,26 @@ from consensus_lab.language.sentences import translated
 from consensus_lab.protocols.two_phase_commit.teaching.exercises.stories import TWO_PHASE_COMMIT
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.tables import markdown_table
-from consensus_lab.steps.files import steps_of
 from tests.grading.lessons import UNWRITTEN
 
 LESSON = find_lesson("01")
 FORECAST = LESSON.exercise_named("Forecast")
 SHIPPED = LESSON.read("exercise.py")
 STORY = TWO_PHASE_COMMIT["it is back"]
-HOW = {
-    "en": "`consensus-lab learn` shows you each story, lets you pick an answer with one key, "
-    "and saves it in your file.\nAlternatively, you can write the method yourself.",
-    "zh": "`consensus-lab learn` 会把故事逐个画出来，你按键作答，答案会自动写入你的文件。也可以自己动手写这个方法。",
-}
-HOW_IN_A_STEP = {
-    "en": "You answer each story with a key or a click, and the answer is saved in your file. If you would rather "
-    "write the method\nyourself, it receives the story's name in `story.name` and returns one of the strings in "
-    "`story.claims`.",
-    "zh": "每个故事按一个键或点一下即可作答，答案会自动写入你的文件。"
-    "如果想自己写这个方法：`story.name` 是故事的名字，要返回 `story.claims` 中的一个字符串。",
-}
-"""A step shows its section of the handout, where it would be confusing to recommend another command."""
 HEADINGS = {
     "en": ("what happens", "the choices in `story.claims`", "choice"),
     "zh": ("发生了什么", "`story.claims` 里的选项", "选项"),
 }
 
 
-def for_the_handout(stories: tuple[Story, ...], language: str, how: str) -> str:
-    """How to answer, a table of the stories, and one of the choices, in Markdown."""
+def example_answer(stories: tuple[Story, ...]) -> str:
+    """A method to copy, which takes the first choice in each story."""
+    entries = "".join(f'        "{story.name}": "{story.claims[0]}",\n' for story in stories)
+    return f"def foretell(self, story: Story) -> str:\n    return {{\n{entries}    }}[story.name]\n"
+
+
+def for_the_handout(stories: tuple[Story, ...], language: str) -> str:
+    """An example of an answer, a table of the stories, and one of the choices, in Markdown."""
     happens, own_choices, choice = HEADINGS[language]
     is_alike = len({story.claims for story in stories}) == 1
     rows = [["`story.name`", happens, *([] if is_alike else [own_choices])]]
@@ -52,7 +45,8 @@ def for_the_handout(stories: tuple[Story, ...], language: str, how: str) -> str:
         own = "; ".join(f"{story.in_words(claim)} (`{claim}`)" for claim in story.claims)
         rows.append([f"`{story.name}`", translated(story.told), *([] if is_alike else [own])])
     choices = [[choice, "`story.claims`"], *([stories[0].in_words(c), f"`{c}`"] for c in stories[0].claims)]
-    return "\n\n".join([how, markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
+    example = f"```python\n{example_answer(stories)}```"
+    return "\n\n".join([example, markdown_table(rows), *([markdown_table(choices)] if is_alike else [])])
 
 
 @pytest.mark.long
@@ -65,10 +59,12 @@ def test_a_handout_lists_the_stories_and_choices_that_learn_asks(lesson: Lesson)
     assert all(story.told and story.think and story.choices for story in stories)
     solution = load_module(lesson.folder / SOLUTIONS).Forecast()
     assert [story.outcome() for story in stories] == [solution.foretell(story) for story in stories]
-    how = HOW_IN_A_STEP if any(step.exercise == "Forecast" for step in steps_of(lesson).all) else HOW
+    guesses = choices_in("class Forecast:\n" + textwrap.indent(example_answer(stories), "    "), FORECAST)
+    assert guesses == {story.name: story.claims[0] for story in stories}
+    assert list(guesses.values()) != [story.outcome() for story in stories]
     for language in ("en", "zh"):
         with speaking(language):
-            tables = for_the_handout(stories, language, how[language])
+            tables = for_the_handout(stories, language)
             assert tables in lesson.read(lesson.in_my_language("README.md")), f"the handout must have:\n{tables}"
 
 
