@@ -15,11 +15,11 @@ Each class describes itself. All of this is optional, and no run depends on it:
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, is_dataclass
 from enum import Enum
-from itertools import combinations
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.message import Address, defaults_of
+from consensus_lab.kernel.missing_votes import missing_votes
 from consensus_lab.kernel.notation import alike, has_fields, render
 from consensus_lab.kernel.quorum import Majority, Quorum
 from consensus_lab.kernel.state import contains_itself
@@ -59,15 +59,7 @@ class Awaited(NamedTuple):
 
     def missing(self, available: Iterable[Address]) -> int | None:
         """How many of these nodes must still answer. None: all of them together are not enough."""
-        candidates = sorted(self.quorum.members & (frozenset(available) - self.heard))
-        if not self.quorum.reached({*self.heard, *candidates}):
-            return None
-        # Not every quorum system just counts votes, so we try all groups of candidates, the smallest first.
-        for size in range(len(candidates)):
-            for group in combinations(candidates, size):
-                if self.quorum.reached(self.heard.union(group)):
-                    return size
-        return len(candidates)
+        return missing_votes(self.quorum, frozenset(self.heard), frozenset(available))
 
 
 def everyone(members: Iterable[Address]) -> Quorum:
