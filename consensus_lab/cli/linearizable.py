@@ -68,25 +68,27 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
     can also be a trace or a story of a protocol that serves clients, or your own protocol if it has a service.
 
     The exit code is 0 if the history is linearizable, and for a short history a valid order is printed. It is 1 if the
-    history is not linearizable, in which case the shortest part that has no valid order is drawn. Exit code 2 means
+    history is not linearizable, in which case a short excerpt that has no valid order is drawn next. Exit code 2 means
     that the input is invalid, and 3 means that a limit was reached before the check could finish.
     """
     source = history_named(target)
     object_model = chosen_model(target, source, model)
-    counterexample = None  # the shortest part of the history that has no valid order
     with ProgressLine() as line, as_bad_input(ValueError, where=f"{target}: "):
-        clock = clock_that_shows_progress(line)
+        clock = clock_that_shows_progress(line, searching_text)
         history = source.history
         if is_history(beginning(target)):  # In a run, by contrast, a strange answer is the fault of the protocol.
             history = with_answers_of_model(history, object_model.name)
         verdict = judge(history, object_model, steps=steps, seconds=seconds, clock=clock)
-        meter = Meter(seconds=seconds, clock=clock)  # Shrinking gets a time limit of its own.
-        if verdict.offending:  # This part of the history is not linearizable.
-            counterexample = minimise(verdict.offending, object_model, meter)
 
     exit_code, color = ENDINGS[verdict.ruling]  # the ruling is linearizable, violated or unknown
     click.secho(str(verdict), fg=color, bold=True)
-    if counterexample:
+    if verdict.offending:  # This part of the history is not linearizable.
+        try:
+            with ProgressLine() as line, as_bad_input(ValueError, where=f"{target}: "):
+                meter = Meter(seconds=seconds, clock=clock_that_shows_progress(line, shortening_text))
+                counterexample = minimise(verdict.offending, object_model, meter)
+        except KeyboardInterrupt:
+            sys.exit(exit_code)  # The verdict stands without an excerpt.
         click.echo(f"\n{as_text(counterexample)}")
         if picture is not None:
             write(picture, svg_of(counterexample))
@@ -98,13 +100,21 @@ def command(target: str, model: str | None, steps: int, seconds: float, picture:
     sys.exit(exit_code)
 
 
-def clock_that_shows_progress(line: ProgressLine) -> Callable[[], float]:
+def searching_text(seconds: int) -> str:
+    return tr("Searching for a valid order: {seconds} s", seconds=seconds)
+
+
+def shortening_text(seconds: int) -> str:
+    return tr("Looking for a short excerpt: {seconds} s", seconds=seconds)
+
+
+def clock_that_shows_progress(line: ProgressLine, text_after: Callable[[int], str]) -> Callable[[], float]:
     """Return the clock for a search. The search reads it at short intervals, which is the moment to redraw the line."""
     start_time = time.monotonic()
 
     def clock() -> float:
         now = time.monotonic()
-        line.show(tr("Searching for a valid order: {seconds} s", seconds=int(now - start_time)))
+        line.show(text_after(int(now - start_time)))
         return now
 
     return clock

@@ -38,6 +38,7 @@ class PartVerdict:
     order: History = ()  # if the part is linearizable: an order that explains it
     until: Moment | None = None  # if it is not: the latest return time beyond which the search could not get
     spent: str = ""  # if the result is unknown: the budget that was spent, in words
+    steps: int = 0  # if it is not linearizable: the steps that the search needed to find that out
 
 
 @dataclass(frozen=True)
@@ -134,7 +135,7 @@ def judge_part(key: Hashable, operations: History, model: Model, meter: Meter) -
     if has_order:
         return PartVerdict(key, operations, HistoryRuling.LINEARIZABLE, search.order)
     # `until` is the time up to which the search has come. A report looks for the violation from there on.
-    return PartVerdict(key, operations, HistoryRuling.VIOLATED, until=search.latest_deadline)
+    return PartVerdict(key, operations, HistoryRuling.VIOLATED, until=search.latest_deadline, steps=meter.spent)
 
 
 # -- the budget --------------------------------------------------------------------------------------------------------

@@ -14,7 +14,8 @@ The operations that are left have no order, whatever the free ones did.
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Sequence
+from bisect import bisect_left
+from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from consensus_lab.check.delta_debugging import halving, try_without_each
@@ -25,7 +26,9 @@ from consensus_lab.check.linearizability.models import Model
 STEPS_PER_ATTEMPT = 20_000
 """The steps that one search for a valid order may take. If they do not show that an operation can go, it stays."""
 TOTAL_STEPS = 2_000_000
-"""The default limit for all attempts together."""
+"""The limit for all attempts to move the beginning, and again for all attempts to leave operations out."""
+LONG_HISTORY = 200
+"""If a history has more operations, only some return times are tried as the beginning of its window."""
 MOST_STATES = 4
 """A window may begin with at most this many possible states of the object, because a reader must remember them."""
 MOST_EARLIER_READS = 2
@@ -78,34 +81,48 @@ def minimise(part: PartVerdict, model: Model, meter: Meter | None = None) -> Win
 
     `meter` limits the work. When it is spent, the operations that were not examined yet stay in the window.
     """
-    meter = meter or Meter(TOTAL_STEPS)  # it counts the steps of all searches against this budget
-    operations = cut_off(part.operations, impossible_from(part, model))
+    meter = meter or Meter()
+    operations = cut_off(part.operations, impossible_from(part, model, meter))
     window = Window(model, part.key, operations, states=(model.initial,))
-    window = with_later_beginning(window, meter)
-    return _with_fewer_operations(window, meter)
+    steps_per_search = _steps_from_the_start(part)
+    with meter.part(max(TOTAL_STEPS, 3 * steps_per_search)) as budget:
+        window = with_later_beginning(window, budget, steps_per_search)
+    with meter.part(TOTAL_STEPS) as budget:
+        return _with_fewer_operations(window, budget)
+
+
+def _steps_from_the_start(part: PartVerdict) -> int:
+    """Return the limit for a search that begins where the history does, and so repeats most of the judge's work."""
+    return STEPS_PER_ATTEMPT + 2 * part.steps
 
 
 # -- where the window ends ---------------------------------------------------------------------------------------------
 
 
-def impossible_from(part: PartVerdict, model: Model) -> Moment:
-    """Return the earliest return time at which the history up to that time is not linearizable.
+def impossible_from(part: PartVerdict, model: Model, meter: Meter | None = None) -> Moment:
+    """Return the earliest return time at which the history up to that time is known not to be linearizable.
 
     `part.until` is the time at which the search got stuck, which may be too early. Suppose that a counter is 0, and two
     overlapping calls add(10) and add(100) both answer 110. The search knows both answers, so it gets stuck at the
     first. But that answer alone is possible, if the other call came first. Only the second answer is not.
     """
-    assert part.until is not None, "only what is not linearizable has a window"
-    candidates = [moment for moment in _return_moments(part.operations) if moment >= part.until]
-    meter = Meter(STEPS_PER_ATTEMPT)
-    for moment in candidates[:-1]:  # the history as a whole is known to have no order
+    until = part.until
+    assert until is not None, "only what is not linearizable has a window"
+    budget = meter or Meter()
+
+    def is_known_to_have_no_order(moment: Moment) -> bool:
         try:
-            has_order = Linearization(cut_off(part.operations, moment), model, meter).run()
+            with budget.part(_steps_from_the_start(part)) as attempt:
+                return not Linearization(cut_off(part.operations, moment), model, attempt).run()
         except BudgetSpent:
-            return moment  # we cannot tell, and later moments would cost even more
-        if not has_order:
-            return moment
-    return candidates[-1]
+            return False
+
+    # The search has used only the operations that were called by then. Once these have returned, it fails again.
+    last_return = _return_moments([operation for operation in part.operations if operation.called <= until])[-1]
+    earlier_returns = [moment for moment in _return_moments(part.operations) if until <= moment < last_return]
+    # A history without an order never gets one again, so we can bisect.
+    index = bisect_left(earlier_returns, True, key=is_known_to_have_no_order)
+    return earlier_returns[index] if index < len(earlier_returns) else last_return
 
 
 def _return_moments(operations: Sequence[Operation]) -> list[Moment]:
@@ -133,22 +150,38 @@ def cut_off(operations: Sequence[Operation], moment: Moment) -> History:
 # -- where the window begins -------------------------------------------------------------------------------------------
 
 
-def with_later_beginning(whole: Window, meter: Meter) -> Window:
+def with_later_beginning(whole: Window, meter: Meter, steps_per_search: int) -> Window:
     """Cut off the beginning of a window, so that a reader has less to read.
 
-    Each return time is tried as the new beginning. The operations before it are replaced by the states to which they
-    can have led. The result is the window that is easiest to read and still has no valid order.
+    Return times are tried as the new beginning, the latest first. The operations before it are replaced by the states
+    to which they can have led. The result is the window that is easiest to read and still has no valid order.
     """
     best = whole
-    all_but_the_last_return = _return_moments(whole.operations)[:-1]
-    for moment in reversed(all_but_the_last_return):
-        states, preceding_operations = states_at(moment, whole, meter)
+    for moment in _beginnings(whole.operations):
+        operations = since_moment(whole.operations, moment)
+        lowest_cost = len(operations) + COST_OF_A_STATE
+        if lowest_cost >= best.cost_to_read or meter.is_spent:
+            break  # An earlier beginning has even more operations.
+        with meter.part(steps_per_search) as attempt:
+            states, preceding_operations = states_at(moment, whole, attempt)
         if not states:  # there are too many, or the budget was too small to find them
             continue
-        candidate = replace(whole, operations=since_moment(whole.operations, moment), states=states, since=moment)
+        candidate = replace(whole, operations=operations, states=states, since=moment)
         if candidate.cost_to_read < best.cost_to_read and candidate.has_no_order(meter):
             best = replace(candidate, before=preceding_operations)
+            if len(whole.operations) > LONG_HISTORY:
+                break  # Each further attempt would take as long as the verdict did.
     return best
+
+
+def _beginnings(operations: Sequence[Operation]) -> Iterator[Moment]:
+    """Yield return times before the last one, the latest first. In a long history they get ever farther apart."""
+    moments = _return_moments(operations)[:-1]
+    is_long = len(operations) > LONG_HISTORY
+    distance = 1  # from the end
+    while distance <= len(moments):
+        yield moments[-distance]
+        distance += max(1, distance // 2) if is_long else 1
 
 
 def states_at(moment: Moment, whole: Window, meter: Meter) -> tuple[tuple[Hashable, ...], History]:
@@ -160,15 +193,14 @@ def states_at(moment: Moment, whole: Window, meter: Meter) -> tuple[tuple[Hashab
     states: dict[Hashable, None] = {}  # a set that keeps its order
     since_last_change: History = ()
     try:
-        with meter.part(STEPS_PER_ATTEMPT) as attempt:
-            search = Linearization(cut_off(whole.operations, moment), whole.model, attempt)
-            for state in search.final_states():
-                if not since_last_change:
-                    # In the first valid order that is found, take the last write and the reads after it.
-                    since_last_change = search.order[search.last_change :]
-                states[state] = None
-                if len(states) > MOST_STATES:  # too many for a reader, so return no states and no context
-                    return (), ()
+        search = Linearization(cut_off(whole.operations, moment), whole.model, meter)
+        for state in search.final_states():
+            if not since_last_change:
+                # In the first valid order that is found, take the last write and the reads after it.
+                since_last_change = search.order[search.last_change :]
+            states[state] = None
+            if len(states) > MOST_STATES:  # too many for a reader, so return no states and no context
+                return (), ()
     except BudgetSpent:  # some states may be missing, so those that were found are of no use
         return (), ()
     last_change = since_last_change[:1]
@@ -217,7 +249,10 @@ def _with_fewer_operations(window: Window, meter: Meter) -> Window:
 
     def try_to_leave_out(chunk: Sequence[Operation]) -> bool:
         nonlocal window
-        remaining = tuple(operation for operation in window.operations if operation not in chunk)
+        if meter.is_spent:
+            return False
+        left_out = {id(operation) for operation in chunk}  # An operation's arguments may not be hashable.
+        remaining = tuple(operation for operation in window.operations if id(operation) not in left_out)
         freed = tuple(_set_free(operation, since=first_call) for operation in chunk if not only_reads(operation))
         smaller = replace(window, operations=remaining, free=window.free + freed)
         if not remaining or not smaller.has_no_order(meter):

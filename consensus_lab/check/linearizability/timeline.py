@@ -25,6 +25,10 @@ MOMENT_GAP = 2
 """The least number of columns from one moment to the next."""
 WIDTH = 118
 """The widest drawing for a terminal. Beyond that, numbers replace the labels."""
+MOST_DRAWN = 40
+"""The most operations that are drawn for a terminal."""
+MOST_FREE_CALLS = 20
+"""The most calls that are named among those that do not matter."""
 
 
 @dataclass(frozen=True)
@@ -130,18 +134,19 @@ def _lay_out(operations: Sequence[Operation], labels: Sequence[str], since: Mome
 def _columns_of_moments(operations: Sequence[Operation], labels: Sequence[str]) -> dict[Moment, int]:
     """Give each moment the leftmost column that follows all earlier moments and leaves room for every label."""
     moments: set[Moment] = set()
-    for operation in operations:
+    returning_at: dict[Moment, list[tuple[Operation, str]]] = {}
+    for operation, label in zip(operations, labels, strict=True):
         moments.add(operation.called)
         if operation.returned is not None:
             moments.add(operation.returned)
+            returning_at.setdefault(operation.returned, []).append((operation, label))
 
     columns: dict[Moment, int] = {}
     column = 0
     for moment in sorted(moments):
-        for operation, label in zip(operations, labels, strict=True):
-            if operation.returned == moment:
-                start = columns.get(operation.called, 0)  # it has no column yet if it is called at this very moment
-                column = max(column, start + len(label) + BAR_PADDING)
+        for operation, label in returning_at.get(moment, []):
+            start = columns.get(operation.called, 0)  # it has no column yet if it is called at this very moment
+            column = max(column, start + len(label) + BAR_PADDING)
         columns[moment] = column
         column += MOMENT_GAP
     return columns
@@ -205,8 +210,23 @@ def as_text(window: Window, width: int = WIDTH, *, moments: bool = True) -> str:
     The text has the object's state at the beginning, the drawing, and the conclusion. If `moments` is False, it names
     no time. That is for a reader who has not seen the history's clock.
     """
+    if len(window.operations) > MOST_DRAWN and moments:
+        return _summary(window)
     drawing = [f"  {line}" for line in drawn(timeline_of(window, width))]
     return "\n".join([introduction(window, moments), "", *drawing, "", *conclusion(window)])
+
+
+def _summary(window: Window) -> str:
+    """Describe a window that is too long to draw. A part of it would have a valid order, and so would mislead."""
+    last = max(window.operations, key=lambda operation: -inf if operation.returned is None else operation.returned)
+    return tr(
+        "No short excerpt was found. The shortest has {count} operations, and ends when {client}'s {operation} "
+        "returns at {moment}.",
+        count=len(window.operations),
+        client=last.client,
+        operation=label_of(last, _verbs_with_results(window)),
+        moment=last.returned,
+    )
 
 
 def introduction(window: Window, moments: bool = True) -> str:
@@ -232,7 +252,10 @@ def conclusion(window: Window) -> list[str]:
         impossible = tr("No order of these {count} operations explains all of their answers", count=count)
 
     if window.free:  # operations that cannot explain the answers, at whatever moment they take effect
-        free_calls = ", ".join(calls_with_counts(window.free))
+        calls = calls_with_counts(window.free)
+        free_calls = ", ".join(calls[:MOST_FREE_CALLS])
+        if len(calls) > MOST_FREE_CALLS:
+            free_calls = tr("{calls}, and {count} more", calls=free_calls, count=len(calls) - MOST_FREE_CALLS)
         sentence = "{impossible}, regardless of when or whether the following took effect:"
         return [tr(sentence, impossible=impossible), f"  {free_calls}"]
     answers = possible_answers(window) if count == 1 else []
