@@ -9,6 +9,7 @@ from __future__ import annotations
 import builtins
 import gc
 import os
+import signal
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -149,8 +150,29 @@ def _collector_paused() -> Iterator[Callable[[], None]]:
             gc.enable()
 
 
+@contextmanager
+def printing_unsaved_rules(app: SteppingApp) -> Iterator[None]:
+    """However the app ends in this block, print the rules that the disk has refused, so that the learner has them."""
+
+    def terminate(number: int, _frame: object) -> None:
+        if app.drafts_at_risk:
+            sys.exit(128 + number)  # This is the code that a shell reports for a signal.
+        signal.signal(number, signal.SIG_DFL)
+        signal.raise_signal(number)
+
+    usual_handler = signal.signal(signal.SIGTERM, terminate)
+    try:
+        yield
+    finally:
+        signal.signal(signal.SIGTERM, usual_handler)
+        if app.drafts_at_risk:
+            from consensus_lab.tui.steps.unsaved import unsaved_text
+
+            print(unsaved_text(app.drafts_at_risk), file=sys.stderr, flush=True)
+
+
 def _run(app: SteppingApp) -> None:
-    with refusing_input():
+    with refusing_input(), printing_unsaved_rules(app):
         app.run()
     if app.return_code:
         sys.exit(app.return_code)

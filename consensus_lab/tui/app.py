@@ -58,6 +58,7 @@ if TYPE_CHECKING:
     from consensus_lab.tui.questions import Question
     from consensus_lab.tui.screens.palette import Command
     from consensus_lab.tui.session import Branch, Session
+    from consensus_lab.tui.steps.draft import Draft
     from consensus_lab.tui.steps.progress import Place, Progress
     from consensus_lab.tui.steps.walk import Walk
     from consensus_lab.tui.stops import Stop
@@ -116,6 +117,7 @@ class SteppingApp(KeysInOrder):
         # The steps of a lesson: before the app starts, those to open with. Later, those that the learner has left for
         # the board with their own protocol.
         self.walk: Walk | None = None
+        self.drafts: list[Draft] = []  # the rule that was opened last, and earlier ones that could not be saved
         self._is_learning = False  # whether any steps have been open since the program started
         self.preferences = preferences or Preferences()
         theme = self.preferences.get("theme")
@@ -764,7 +766,28 @@ class SteppingApp(KeysInOrder):
         else:
             self.say(how_to_open(path))
 
+    @property
+    def drafts_at_risk(self) -> list[Draft]:
+        """The rules whose text the disk has refused. They are printed when the program ends."""
+        return [draft for draft in self.drafts if draft.is_at_risk]
+
     async def action_quit(self) -> None:
+        """End the program. If a rule still cannot be saved, ask first."""
+        for draft in self.drafts_at_risk:
+            draft.save()
+        if not self.drafts_at_risk:
+            self._quit()
+            return
+        from consensus_lab.tui.steps.unsaved import UnsavedDialog
+
+        def quit_if_confirmed(is_confirmed: bool) -> None:
+            if is_confirmed:
+                self._quit()
+
+        if not isinstance(self.screen, UnsavedDialog | LeaveDialog):
+            self.ask(UnsavedDialog(self.drafts_at_risk, ends_program=True), quit_if_confirmed)
+
+    def _quit(self) -> None:
         """End the program. If branches are unsaved, ask first, unless that question is already open."""
         sessions = [] if self._has_only_start_page else [*self.earlier_sessions, self.session]
         unsaved_count = sum(len(session.unsaved_branches) for session in sessions)

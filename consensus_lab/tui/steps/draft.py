@@ -22,8 +22,8 @@ class Draft:
     """The method that a learner is writing. Raises BadInput if the lesson's folder can be neither read nor created."""
 
     def __init__(self, lesson: Lesson, step: Step, folders: Folders) -> None:
-        self._lesson = lesson
-        self._step = step
+        self.lesson = lesson
+        self.step = step
         self._folders = folders
         notice = folders.other_copies_notice(lesson)
         self.book = folders.open(lesson)
@@ -44,7 +44,7 @@ class Draft:
     @property
     def in_file(self) -> str | None:
         """The method as the file has it. None if the file lacks its class."""
-        return method_in(self.file_text, self._step.exercise)
+        return method_in(self.file_text, self.step.exercise)
 
     @property
     def indent(self) -> str:
@@ -59,7 +59,7 @@ class Draft:
 
     @property
     def _given(self) -> str:
-        return starting_method(self._lesson, self._step, self.indent)
+        return starting_method(self.lesson, self.step, self.indent)
 
     @property
     def is_as_given(self) -> bool:
@@ -72,6 +72,13 @@ class Draft:
         if not self.is_saved and not self.has_conflict:
             return tr("Your last change is not saved yet, but the editor keeps trying: {reason}", reason=self._refusal)
         return self._folders.move_notice(self.book)
+
+    @property
+    def is_at_risk(self) -> bool:
+        """Whether the learner has written something that the disk refuses. The text of a conflict has its own file."""
+        if self.is_saved or self.is_as_given:
+            return False
+        return not (self.has_conflict and self._versions.holds_unsaved(self.text))
 
     # -- from the editor to the file -----------------------------------------------------------------------------------
 
@@ -109,10 +116,10 @@ class Draft:
         book = self._folders.writable(self.book, was_refused=bool(self._refusal))
         if book != self.book:
             self.book = book
-            self._versions = Versions(book, self._step.exercise)
+            self._versions = Versions(book, self.step.exercise)
         if self.in_file is None and book.add_absent():  # A new exercise comes with its handout and its tests.
             self._take_file_text(book.text)
-        if isinstance(self._lesson, LessonInPlace) and len(self._replaced) == 1:
+        if isinstance(self.lesson, LessonInPlace) and len(self._replaced) == 1:
             self._versions.keep(self._body.method)  # What we take for its blank may have the learner's comments.
         body = self._body.holding(self.text)
         written = book.write(body.file_text)
@@ -156,12 +163,12 @@ class Draft:
     def _take_file_text(self, file_text: str) -> None:
         if file_text != self.file_text:
             self.file_text = file_text
-            self._body = body_for_writing(file_text, self._lesson, self._step.exercise)
+            self._body = body_for_writing(file_text, self.lesson, self.step.exercise)
             self.changes += 1
 
     def _take_method(self) -> None:
         self._keep_text()
-        self.text = editor_text(self.file_text, self._lesson, self._step)
+        self.text = editor_text(self.file_text, self.lesson, self.step)
         self.is_saved = True
         self._has_own_text = False
 

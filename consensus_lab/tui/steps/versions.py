@@ -68,6 +68,10 @@ class Versions:
                 _write(self._unsaved_file, text)
             self._unsaved = text
 
+    def holds_unsaved(self, text: str) -> bool:
+        """Whether the next start will find this text."""
+        return self._unsaved == text
+
     def drop_unsaved(self) -> None:
         with suppress(OSError):
             if self._unsaved is not None and _read(self._unsaved_file) == self._unsaved:

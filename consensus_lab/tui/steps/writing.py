@@ -53,6 +53,7 @@ from consensus_lab.tui.steps.panels import (
 )
 from consensus_lab.tui.steps.prose import prose
 from consensus_lab.tui.steps.replayer import Film, Replayer
+from consensus_lab.tui.steps.unsaved import UnsavedDialog
 from consensus_lab.tui.steps.walk import Walk
 
 if TYPE_CHECKING:
@@ -165,7 +166,7 @@ class WritingScreen(ExerciseScreen):
         super().__init__(walk)
         self.handout = Handout(walk.lesson, self.exercise)
         self._calls = f"{calls_in_task(walk)}\n\n{self.handout.calls}".strip()
-        self.draft = Draft(walk.lesson, walk.step, walk.progress.folders)
+        self.draft = self._open_draft()
         self.editor = CodeEditor(self.draft.text, self.draft.indent)
         self._was_written = self.exercise.name in walk.progress.passed(walk.lesson)  # in an earlier visit
         self.is_editing = not (self.draft.has_conflict or self._was_written)
@@ -190,6 +191,15 @@ class WritingScreen(ExerciseScreen):
         self._panel_rows = 1
         self._editor_region = Region()
         self._replayer: Replayer | None = None
+
+    def _open_draft(self) -> Draft:
+        """If the learner has left this rule with text that could not be saved, continue with that text."""
+        for draft in self.app.drafts_at_risk:
+            if (draft.lesson.name, draft.step.exercise) == (self.walk.lesson.name, self.walk.step.exercise):
+                return draft
+        draft = Draft(self.walk.lesson, self.walk.step, self.walk.progress.folders)
+        self.app.drafts = [*self.app.drafts_at_risk, draft]
+        return draft
 
     def compose(self) -> ComposeResult:
         yield self.canvas
@@ -216,7 +226,7 @@ class WritingScreen(ExerciseScreen):
         if isinstance(event, events.Key) and event.key in KEYS_IN_EDITOR:
             await self.run_action(KEYS_IN_EDITOR[event.key])
         elif isinstance(event, events.Key) and event.key == "ctrl+c" and self.editor.selection.is_empty:
-            self.draft.notice = tr("To leave, press Esc and then q. Your work is saved as you type.")
+            self.draft.notice = self._how_to_leave()
         else:
             text_before = self.editor.text
             await self.editor.press(event)
@@ -227,8 +237,25 @@ class WritingScreen(ExerciseScreen):
         self.draw()
         return True
 
-    def farewell(self) -> str:
+    def _how_to_leave(self) -> str:
         if not self.draft.is_saved:
+            return tr("To leave, press Esc and then q.")
+        return tr("To leave, press Esc and then q. Your work is saved as you type.")
+
+    def action_leave(self, way: str) -> None:
+        self.watch_file()  # The disk may accept the text by now.
+        if not self.draft.is_at_risk:
+            self.dismiss(way)
+            return
+
+        def leave_if_confirmed(is_confirmed: bool) -> None:
+            if is_confirmed:
+                self.dismiss(way)
+
+        self.app.ask(UnsavedDialog([self.draft], ends_program=False), leave_if_confirmed)
+
+    def farewell(self) -> str:
+        if not self.draft.is_saved or self.app.drafts_at_risk:
             return ""
         return tr("Your work is saved in {file}. To continue, run: consensus-lab play", file=self.draft.book.exercise)
 
