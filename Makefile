@@ -50,7 +50,7 @@ PYTEST_OPTIONS := -q -p tests.early_failures --dist loadfile --no-loadscope-reor
 PYTEST         := $(COMPILE) && $(BIN)/python -m pytest $(PYTEST_OPTIONS)
 TIMED           = -p tests.cpu_time --cpu-times="$(TIMES)"
 # Tests of real servers mostly wait for them, so the long tests get one worker more than there are cores.
-WORKERS ?= $(shell $(BIN)/python -c 'import os; print(min(os.cpu_count() or 1, 10) + 1)')
+WORKERS ?= $(shell $(BIN)/python -c 'from consensus_lab.check.engine.select_engine import available_cores; print(min(available_cores(), 10) + 1)')
 
 # tests/kinds_of_tests.py defines the three tiers: test, test-all and soak.
 test: ready-test

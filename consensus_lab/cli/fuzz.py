@@ -20,6 +20,7 @@ import click
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.bounds import count
 from consensus_lab.check.engine.search import INTERRUPT
+from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.check.fuzz.campaign import STEPS, Campaign, Failure, Statistics, needs_phases
 from consensus_lab.check.fuzz.counterexample import LINES
 from consensus_lab.check.fuzz.fault_profile import COUNTED, KINDS, REACTIONS, menu_of
@@ -153,7 +154,7 @@ class FuzzSettings:
 @click.option(
     "--workers",
     type=click.IntRange(1, 1000),
-    help="Number of worker processes (default: one per core if there are many seeds).",
+    help="Number of worker processes, at most one per core (default: one per core if there are many seeds).",
 )
 @click.option("--shrink/--no-shrink", default=True, help="Remove unnecessary steps from a failing run (default: on).")
 @click.option("--shortest", is_flag=True, help="Also search for the shortest failing run with the same faults.")
@@ -300,7 +301,7 @@ def spread_over_workers(campaign: Campaign, seed_count: int, settings: FuzzSetti
 
     description = common_row(settings.target, settings.parameters)  # Each worker makes its own cast from this.
     if workers:
-        pool = Pool(workers)
+        pool = Pool(usable_cores(workers))
         head_start = 0.0
     else:
         # This process begins alone, because it may find a failure in less time than the workers need to start.

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.check.engine.select_engine import available_cores
+from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.exit_codes import ExitCode
@@ -72,7 +72,7 @@ def check(folder: str, exercise: str, workers: int | None) -> None:
     lesson = lesson_in(Path(folder)) or find_lesson(folder)
     only = lesson.exercise_named(exercise).name if exercise else ""
     steps = [step for step in steps_of(lesson).all if not only or step.exercise == only]
-    report = _checked(lesson, only, workers or available_cores())
+    report = _checked(lesson, only, usable_cores(workers))
     is_one_stage = lesson.is_project and bool(only)  # Running all stages would take much longer.
     if any(LACKS_A_FILE.search(problem.what) for problem in report.problems):
         # Those problems name a temporary folder, and not the remedy.

@@ -12,7 +12,7 @@ from typing import Any
 
 import click
 
-from consensus_lab.check.engine.select_engine import available_cores
+from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.check.fuzz.fault_profile import refuse_unsimulated
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.classroom.class_list import Student, author, identify
@@ -103,7 +103,7 @@ def command() -> None:
 
 
 sweep_options = together(
-    click.option("--workers", type=click.IntRange(1, 1000), help="Number of worker processes (default: one per core)."),
+    click.option("--workers", type=click.IntRange(1, 1000), help="Use at most this many cores (default: all)."),
     click.option("--cluster", is_flag=True, help="Start a Dask cluster on this machine."),
     click.option(
         "--scheduler", default="", metavar="ADDRESS", help="Use the Dask scheduler at this tcp:// or tls:// address."
@@ -447,7 +447,7 @@ def read_range(name: str, text: str) -> list[int]:
 
 def search_limits(options: dict[str, Any], search_count: int) -> Row:
     """Return what a worker needs to limit each of this many searches."""
-    workers = options["workers"] or available_cores()
+    workers = usable_cores(options["workers"])
     # We don't know how the workers of an existing cluster are spread over its machines. Dask divides their memory.
     searches_at_once = 1 if options["scheduler"] else min(workers, search_count)
     return {
@@ -461,7 +461,7 @@ def search_limits(options: dict[str, Any], search_count: int) -> Row:
 
 def engine_of(options: dict[str, Any]) -> Engine:
     """Choose where the work is done. Raises BadInput for options that do not go together."""
-    workers = options["workers"]
+    workers = usable_cores(options["workers"])
     scheduler = options["scheduler"]
     tls_files = [options["tls_ca"], options["tls_cert"], options["tls_key"]]
     uses_tls = any(tls_files)
@@ -474,9 +474,9 @@ def engine_of(options: dict[str, Any]) -> Engine:
         return Cluster(scheduler, workers, certificates)
     if uses_tls:
         raise BadInput("--tls-ca, --tls-cert and --tls-key need --scheduler tls://HOST:PORT")
-    if workers == 1:
+    if options["workers"] == 1:
         return Serial()
-    return Pool(workers) if workers else Pool()
+    return Pool(workers)
 
 
 def run_sweep(

@@ -118,3 +118,14 @@ def test_a_sweep_starts_one_worker_for_each_core_that_it_may_use(monkeypatch):
     monkeypatch.setattr(os, "sched_getaffinity", lambda process: {0})
     options = dict.fromkeys(("workers", "scheduler", "states", "seconds", "memory"))
     assert (Pool().workers, sweep_command.search_limits(options, 100)["searches_at_once"]) == (1, 1)
+
+
+@pytest.mark.parametrize("wanted", [None, 8])
+@pytest.mark.parametrize("has_cluster", [False, True])
+def test_no_option_starts_more_workers_than_a_container_has_cores(wanted, has_cluster, monkeypatch):
+    monkeypatch.setattr("consensus_lab.check.engine.select_engine.cpu_quotas", lambda: [1])
+    monkeypatch.setattr("consensus_lab.sweep.cluster.Cluster.__post_init__", lambda cluster: None)  # It needs Dask.
+    options = dict.fromkeys(("scheduler", "states", "seconds", "memory", "tls_ca", "tls_cert", "tls_key"))
+    options |= {"workers": wanted, "cluster": has_cluster}
+    assert sweep_command.engine_of(options).workers == 1
+    assert sweep_command.search_limits(options, 100)["searches_at_once"] == 1
