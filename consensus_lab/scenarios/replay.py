@@ -26,6 +26,7 @@ from consensus_lab.scenarios.spacetime import JSON_FORMAT, read_export
 from consensus_lab.scenarios.user_files import BadCast, decoded, read_text
 from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
+from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of
 from consensus_lab.sim.printing import Printed
 
@@ -61,8 +62,9 @@ class Replayed:
         worlds = [self.start, *(step.world for step in self.trace[:steps_before_stall])]
         if len(self.trace) > steps_before_stall:
             worlds.append(self.trace[-1].world)
+        checker = InvariantChecker(self.start.cast)
         for world in worlds:
-            yield from world.violations()
+            yield from checker.violations(world)
 
     @property
     def change(self) -> str | None:

@@ -387,9 +387,9 @@ def votes_safe(view: View) -> str | None:
     voted_for: dict[tuple[Address, Ballot], set[object]] = {}
     for acceptor, vote in votes(view):
         voted_for.setdefault((acceptor, vote.ballot), set()).add(vote.value)
-    ballots = {ballot for _, ballot in voted_for}
+    # No vote is above the highest ballot, so it does not matter what that one chooses.
+    ballots = sorted({ballot for _, ballot in voted_for})[:-1]
 
-    @cache
     def can_choose_only(value: object, ballot: Ballot) -> bool:
         """Whether a quorum will never vote for any other value in this ballot."""
         harmless_acceptors = []
@@ -401,13 +401,19 @@ def votes_safe(view: View) -> str | None:
                 harmless_acceptors.append(acceptor)
         return quorum.reached(harmless_acceptors)
 
+    @cache
+    def first_risky_ballot(value: object) -> Ballot | None:
+        """The lowest ballot that may choose another value. Higher votes are unsafe."""
+        risky = (ballot for ballot in ballots if not can_choose_only(value, ballot))
+        return next(risky, None)
+
     for acceptor, vote in votes(view):
-        for ballot in ballots:
-            if ballot < vote.ballot and not can_choose_only(vote.value, ballot):
-                return (
-                    f"{acceptor} accepted {render(vote.value)}, "
-                    "though a lower ballot may choose another value"
-                )
+        risky_ballot = first_risky_ballot(vote.value)
+        if risky_ballot is not None and risky_ballot < vote.ballot:
+            return (
+                f"{acceptor} accepted {render(vote.value)}, "
+                "though a lower ballot may choose another value"
+            )
     return None
 
 
