@@ -5,6 +5,7 @@ from __future__ import annotations
 import keyword
 import os
 import re
+import shutil
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -124,8 +125,13 @@ def lecture(name: str, model: str | None) -> None:
         raise BadInput(tr("a lecture's name can have up to 60 letters, digits, spaces and '-'"))
     text = copy_of_lecture(model) if model else filled("lecture.txt", {"My lecture": title})
     path = Path(f"{title.replace(' ', '-')}.lecture")
-    with writing(path), path.open("x", encoding="utf-8") as file:
-        file.write(text)
+    with writing(path):
+        path.touch(exist_ok=False)
+        try:
+            path.write_text(text, encoding="utf-8")
+        except BaseException:
+            path.unlink()  # Otherwise its name would be taken at the next attempt.
+            raise
     click.echo(tr("Edit {path} in any text editor. These commands play it, and print its notes:", path=path))
     click.echo(f"\n  consensus-lab play {path}\n  consensus-lab play {path} --notes")
 
@@ -206,10 +212,14 @@ def names_of(name: str, kind: str = "protocol") -> tuple[str, str]:
 
 
 def create(folder: Path, texts: dict[str, str]) -> None:
-    """Write these files into a new folder. Raises BadInput if the folder exists or cannot be written."""
+    """Write all of these files into a new folder, or none. Raises BadInput if it exists or cannot be written."""
     if os.path.lexists(folder):
         raise BadInput(f"{folder} already exists: choose another name")
     with writing(folder):
         folder.mkdir()
-        for name, text in texts.items():
-            (folder / name).write_text(text, encoding="utf-8")
+        try:
+            for name, text in texts.items():
+                (folder / name).write_text(text, encoding="utf-8")
+        except BaseException:
+            shutil.rmtree(folder, ignore_errors=True)  # Otherwise its name would be taken at the next attempt.
+            raise

@@ -14,7 +14,6 @@ import glob
 import os
 import posixpath
 import re
-import tomllib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from functools import cached_property, lru_cache
@@ -26,6 +25,7 @@ from consensus_lab.grading.originals import UNPARSABLE
 from consensus_lab.grading.paths_in_code import PathsInCode
 from consensus_lab.grading.projects.outline import names_in
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.toml_text import parsed_toml
 from consensus_lab.scenarios.user_files import read_text
 
 FILES = ("README.md", "exercise.py", "test_exercise.py", "hints.md", "conftest.py")
@@ -319,8 +319,8 @@ def _without_docstrings(module: ast.Module) -> ast.Module:
 def _stories_and_turns_in(file: Path) -> list[str]:
     """The stories and turns that steps.toml or a turn names, as far as they are files in the same folder."""
     try:
-        table = tomllib.loads(read_text(file))
-    except BadInput, ValueError, RecursionError:
+        table = parsed_toml(read_text(file))
+    except ValueError:
         return []  # Whoever reads the file in earnest reports its mistake.
     steps = table.get("step")
     tables = steps if isinstance(steps, list) else [table]

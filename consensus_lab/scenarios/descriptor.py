@@ -9,7 +9,6 @@ Parameters of a cast are written as on the command line: ``servers=5, reads=leas
 import importlib
 import os
 import re
-import tomllib
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import MISSING, dataclass, field, fields, is_dataclass, replace
@@ -22,6 +21,7 @@ from consensus_lab.installation import PROTOCOLS, file_of, offered, subject_fold
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.toml_text import parsed_toml
 from consensus_lab.migrations.descriptors import without_retired_keys
 from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.scenarios.user_modules import load_module
@@ -630,7 +630,7 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     `_modified` is only a part of the cache's key, so that a file is read again after it has changed.
     """
     try:
-        table = without_retired_keys(tomllib.loads(read_text(file)))
+        table = without_retired_keys(parsed_toml(read_text(file)))
         subject: Protocol = _convert(Protocol, table, path="")
         when = {words: _convert_fields(Protocol, table, f"when.{words}.") for words, table in subject.when.items()}
         typed_tables = [subject.typed, *(overrides.get("typed") for overrides in when.values())]
@@ -643,12 +643,6 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
 
 
 @lru_cache(maxsize=128)
-def parsed_toml(text: str) -> Mapping[str, Any]:
-    """Parse a text only once. Screens and pages ask for the steps and the path again and again."""
-    return tomllib.loads(text)
-
-
-@lru_cache(maxsize=128)
 def _converted_toml(cls: type, text: str) -> Any:
     """All callers share the result, so the dataclass must be frozen."""
     return _convert(cls, parsed_toml(text), path="")
@@ -658,7 +652,7 @@ def from_toml[Loaded](cls: type[Loaded], file: Path) -> Loaded:
     """Read another TOML file whose keys are the fields of a dataclass. Raises BadInput with the key that is wrong."""
     try:
         value: Loaded = _converted_toml(cls, read_text(file))  # type: ignore[arg-type]  # A class is hashable.
-    except (ValueError, RecursionError) as error:
+    except ValueError as error:
         raise BadInput(f"{file}: {error}") from None
     return value
 

@@ -35,7 +35,7 @@ from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
 from consensus_lab.scenarios.releases import defaults_in, read_release
 from consensus_lab.scenarios.script_errors import ScriptError as ScriptError
 from consensus_lab.scenarios.script_errors import Unmet
-from consensus_lab.scenarios.script_header import ScriptHeader, header_of
+from consensus_lab.scenarios.script_header import ScriptHeader, header_of, refuse_too_long
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.scenarios.user_files import BadCast, nearest, whole_number
 from consensus_lab.scenarios.user_modules import located
@@ -150,6 +150,7 @@ def read_script(text: str, where: str, release: str = "") -> TextScript:
 
     `release` is the release that the text was written for. A line ``release:`` in the header overrides it.
     """
+    refuse_too_long(text, where)
     header_lines, step_lines = header_of(text)
     if step_lines and not header_lines:
         number, line = step_lines[0]

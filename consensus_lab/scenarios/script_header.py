@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import re
+from itertools import islice
+
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.script_errors import ScriptError
@@ -12,10 +15,16 @@ HEADER = (
 """The keys that the header may have."""
 PROSE = ("title", "summary", "variant")
 """The keys whose values are for people to read, and so keep their punctuation."""
+MOST_STORY_STEPS = 500_000
+"""As many steps as the largest trace has, so that any branch of one can be saved as a story. They take about 1 GB."""
+MOST_LINES = 4 * MOST_STORY_STEPS
+INSTRUCTION = re.compile(r"^[ \t]*+[A-Za-z]++(?!:)", re.MULTILINE)
+"""The beginning of a line that is not blank, a remark, narration or a part of the header."""
 
 
 def title_and_summary(text: str, where: str) -> tuple[str, str]:
     """Read only the header of a text scenario, which imports no protocol. Raises ScriptError."""
+    refuse_too_long(text, where)
     header_lines, _ = header_of(text)
     header = ScriptHeader(header_lines, where)
     return header.get("title"), header.get("summary")
@@ -35,6 +44,17 @@ def header_of(text: str) -> tuple[list[tuple[int, str]], list[tuple[int, str]]]:
             return header, lines[index:]
         header.append((number, line))
     return header, []
+
+
+def refuse_too_long(text: str, where: str) -> None:
+    """Raise ScriptError for a text that is too long. Reading and playing its lines would take minutes and gigabytes."""
+    if text.count("\n") > MOST_LINES:
+        raise ScriptError(where, MOST_LINES + 1, f"a story can have at most {MOST_LINES:,} lines")
+    beyond_the_limit = islice(INSTRUCTION.finditer(text), MOST_STORY_STEPS, None)
+    first_too_many = next(beyond_the_limit, None)
+    if first_too_many is not None:
+        number = text.count("\n", 0, first_too_many.start()) + 1
+        raise ScriptError(where, number, f"a story can have at most {MOST_STORY_STEPS:,} steps and other instructions")
 
 
 class ScriptHeader:

@@ -13,6 +13,7 @@ from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
 from consensus_lab.scenarios.script_errors import Unmet as Unmet
+from consensus_lab.scenarios.script_header import MOST_STORY_STEPS
 from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
@@ -207,6 +208,8 @@ class Stage:
 
         step_limit = self.most if steps is None else steps  # `self.most` ends a run that would go on forever
         for step in steps_of(self.world, self.picker, steps=step_limit, until=should_stop):
+            if len(self.steps) >= max(MOST_STORY_STEPS, self.most):
+                raise Unmet(f"it has taken {len(self.steps):,} steps; consensus-lab run --steps COUNT allows more")
             self._took(step)
             if self.most_in_flight is not None and len(step.world.network.flight) > self.most_in_flight:
                 raise Unmet(f"more than {self.most_in_flight:,} messages are in flight; does each cause several more?")

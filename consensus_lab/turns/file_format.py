@@ -6,7 +6,8 @@ from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.descriptor import from_toml, parsed_toml
+from consensus_lab.language.toml_text import parsed_toml
+from consensus_lab.scenarios.descriptor import from_toml
 from consensus_lab.scenarios.releases import STORY_NAME, current_release, is_archived, read_release
 from consensus_lab.scenarios.user_files import read_text
 
@@ -50,7 +51,7 @@ def read_keys[Keys](cls: type[Keys], file: Path) -> Keys:
     """Read a turn or steps.toml into a dataclass. Raises BadInput, which quotes the line of a syntax error."""
     try:
         table = dict(parsed_toml(read_text(file)))
-    except ValueError, RecursionError:
+    except ValueError:
         table = {}  # `from_toml` reports the mistake below.
     check_version(table, file)  # This comes first, because a later format may have keys that we don't know.
     try:

@@ -10,11 +10,10 @@ patterns, and a pattern that matches nothing is an error, so a picture cannot sh
 from __future__ import annotations
 
 import re
-import tomllib
 from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from consensus_lab.board.scenes import links_in_words
 from consensus_lab.board.slide import failure_beside
@@ -25,6 +24,7 @@ from consensus_lab.board.variants import variant_of
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english, language, tr, translated
+from consensus_lab.language.toml_text import parsed_toml
 from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import Chip, Look, Tone
@@ -108,8 +108,8 @@ def read_plan(file: Path) -> StillPlan:
 def _plan_in(text: str, file: str) -> StillPlan:
     """Parse an author's instructions for a still picture from TOML. `file` is the name to use in errors."""
     try:
-        table: dict[str, Any] = tomllib.loads(text)
-    except tomllib.TOMLDecodeError as error:
+        table = dict(parsed_toml(text))
+    except ValueError as error:
         raise BadInput(f"{file}: {error}") from None
     _refuse_unknown_keys(table, StillPlan._fields, file)
     for section in ("values", "spans"):

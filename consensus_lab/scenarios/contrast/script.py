@@ -26,7 +26,7 @@ from consensus_lab.language.typed_text import key_of, plain, prose
 from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
 from consensus_lab.scenarios.script import ScriptError
-from consensus_lab.scenarios.script_header import header_of
+from consensus_lab.scenarios.script_header import header_of, refuse_too_long
 from consensus_lab.scenarios.script_runner import Unmet, next_time
 from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim import Choice, Crash, Drop, HealAll, Partition, Recover, Submit, World, WorldStep
@@ -249,6 +249,7 @@ def load_contrast(name: str) -> ContrastScript:
 
 def read_contrast(text: str, where: str, name: str = "") -> ContrastScript:
     """Read a script. Raises ScriptError, which names the file `where`, for the first wrong line."""
+    refuse_too_long(text, where)
     header_lines, action_lines = header_of(text)
     header: dict[str, str] = {}
     for number, line in header_lines:

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.zookeeper.serve.configuration.properties import escaped
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 COMMON_LINES = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 
@@ -98,7 +99,7 @@ def write_zoo_cfg(home: Path, port: int, lines: Iterable[str], host: str = HOST)
 
 def is_generated(config: Path) -> bool:
     """Return whether `write_zoo_cfg` of any release has written this zoo.cfg for a local ensemble."""
-    lines = config.read_bytes().decode("latin-1").splitlines()
+    lines = read_small_file(config).decode("latin-1").splitlines()
     return not lines or {*COMMON_LINES, "maxClientCnxns=0"} <= set(lines)
 
 

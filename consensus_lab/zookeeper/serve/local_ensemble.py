@@ -31,6 +31,7 @@ from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, FaultCommands
 from consensus_lab.zookeeper.serve.layout import Layout, is_generated
 from consensus_lab.zookeeper.serve.own_rules.counts import COUNT_FILES, calls_in
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 if TYPE_CHECKING:
@@ -285,7 +286,7 @@ class LocalEnsemble:
         configs = list(self.folder.glob("server*/zoo.cfg"))
         counts = [len(configs)]
         for config in configs:  # each lists all servers, even one whose folder has been deleted
-            lines = config.read_bytes().splitlines()
+            lines = read_small_file(config).splitlines()
             counts.append(sum(line.startswith(b"server.") for line in lines))
         return max(counts)
 

@@ -32,6 +32,7 @@ from consensus_lab.zookeeper.core.acl import read_acl, rights_text
 from consensus_lab.zookeeper.core.data_node import MAX_TTL
 from consensus_lab.zookeeper.core.quota import limit_path
 from consensus_lab.zookeeper.quorum.membership import read_text
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.shell import quotas, text
 from consensus_lab.zookeeper.shell.usage import ParsedArguments, Usage
 from consensus_lab.zookeeper.wire.jute import MAX_BUFFER
@@ -529,7 +530,7 @@ async def reconfig(context: Context, args: ParsedArguments) -> None:
 def servers_in(path: Path) -> str:
     """Return the lines of a dynamic configuration file, separated by commas. Raises BadInput."""
     try:
-        lines = decode(path.read_bytes(), "replace").splitlines()  # Comments may have any bytes, as in zoo.cfg.
+        lines = decode(read_small_file(path), "replace").splitlines()  # Comments may have any bytes, as in zoo.cfg.
     except OSError as error:
         raise BadInput(f"{path}: {error.strerror}") from None
     lines = [line.strip() for line in lines]

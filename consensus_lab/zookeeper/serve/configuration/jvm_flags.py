@@ -15,6 +15,7 @@ from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.zookeeper.serve.configuration.properties import decode_keeping_bytes
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 APACHE_FILES = ("zookeeper-env.sh", "java.env")
 FLAG_VARIABLES = ("SERVER_JVMFLAGS", "JVMFLAGS")
@@ -57,7 +58,7 @@ def jvm_flags(environment: Mapping[str, str], config: Path | None) -> str:
 def read_assignments(path: Path, variables: dict[str, str]) -> None:
     """Apply the assignments of a shell script to `variables`. The file may be missing. Raises BadInput."""
     try:
-        text = decode_keeping_bytes(path.read_bytes(), path)
+        text = decode_keeping_bytes(read_small_file(path), path)
     except FileNotFoundError, NotADirectoryError:
         return
     except OSError as error:

@@ -18,6 +18,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import NOT_UNICODE, decode, line_of_error
 from consensus_lab.language.typed_text import WIDE
 from consensus_lab.net.platforms import WINDOWS
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 BLANKS = " \t\f"
 ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}
@@ -54,7 +55,7 @@ class Property:
 def read_properties(path: Path) -> list[Property]:
     """Read the properties of a file (ISO 8859-1, as Java does). Raises BadInput if it cannot be read."""
     try:
-        text = decoded(path.read_bytes(), path)
+        text = decoded(read_small_file(path), path)
     except OSError as error:
         raise BadInput(f"{path}: the configuration cannot be read: {error.strerror}") from error
     control_character = CONTROL_CHARACTER.search(text)

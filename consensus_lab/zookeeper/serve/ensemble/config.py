@@ -28,6 +28,7 @@ from consensus_lab.zookeeper.serve.configuration.settings import (
     listening_host,
     parse_value,
 )
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 SERVER = re.compile(r"server\.[0-9]+")
 SASL = "quorum.auth.enableSasl"
@@ -146,7 +147,7 @@ def read_myid(path: Path, membership: Membership, extended: bool) -> int:
     """
     known_servers = ", ".join(map(str, sorted(membership.members)))
     try:
-        text = decode(path.read_bytes(), "replace").strip()
+        text = decode(read_small_file(path), "replace").strip()
     except OSError as error:
         raise BadInput(
             f"{path}: this server's number cannot be read: {error.strerror}; write this server's number into that "

@@ -28,6 +28,7 @@ from consensus_lab.zookeeper.serve.configuration.properties import (
 from consensus_lab.zookeeper.serve.ensemble.config import users_wildcard, with_dynamic
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.log import LOG
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.serve.storage.snapshot_file import finish
 
 ABOUT_SERVERS = re.compile(r"\s*(server\.|group|weight|dynamicConfigFile|peerType)")
@@ -91,7 +92,7 @@ class ConfigFiles:
 
         A dynamic file has the server.N lines of one version of the configuration.
         """
-        old_bytes = self._path.read_bytes()
+        old_bytes = read_small_file(self._path)
         old_text = decoded(old_bytes, self._path)
         if "dynamicConfigFile" not in old_text:
             backup = self._path.with_name(f"{self._path.name}.bak")
@@ -119,7 +120,7 @@ class ConfigFiles:
         If so, its zoo.cfg refers to a file with a version in its name, such as zoo.cfg.dynamic.100000000.
         """
         try:
-            text = decoded(self._path.read_bytes(), self._path)
+            text = decoded(read_small_file(self._path), self._path)
         except OSError, BadInput:
             return False
         return VERSIONED.search(text) is not None

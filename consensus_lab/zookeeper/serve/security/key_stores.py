@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.decoding import decode
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 # -- JKS ---------------------------------------------------------------------------------------------------------------
 # Java's keytool wrote this format by default before Java 9.
@@ -221,13 +222,13 @@ class Store:
 
     def _pem_file(self) -> AbstractContextManager[Path]:
         """Provide the file, or a copy if it is not in plain UTF-8. Windows' shell writes UTF-16, for example."""
-        data = self.path.read_bytes()
+        data = read_small_file(self.path)
         in_utf8 = decode(data, "replace").encode()  # Only the comments of a PEM file can have other than ASCII.
         return nullcontext(self.path) if in_utf8 == data else _temporary_file(in_utf8)
 
     def _contents(self) -> Contents:
         """Read a binary store. One that is called JKS may really be PKCS12, so its first bytes decide."""
-        data = self.path.read_bytes()
+        data = read_small_file(self.path)
         if self._format() == "JKS" and data.startswith(FIRST_BYTES["JKS"]):
             return read_jks(data, self.password)
         return read_pkcs12(data, self.password)
@@ -247,7 +248,7 @@ class Store:
 
     def _diagnose(self, *, needs_key: bool) -> str | None:
         """Say what is wrong with the file, because OpenSSL's messages do not. Return None if nothing stands out."""
-        data = self.path.read_bytes()
+        data = read_small_file(self.path)
         if not data:
             return "it is empty"
         if self._format() != "PEM":

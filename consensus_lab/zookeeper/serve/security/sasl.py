@@ -17,6 +17,7 @@ from typing import NamedTuple
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode_file
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.wire.digest_md5 import REALM, SaslError, directives, response
 
 REQUIRED_FIELDS = ("username", "nonce", "cnonce", "nc", "digest-uri", "response")
@@ -138,7 +139,7 @@ def read_section(path: Path, section: str) -> dict[str, str]:
 def read_sections(path: Path) -> dict[str, Section]:
     """Return all sections. Raises StoreError if the file cannot be read."""
     try:
-        text = decode_file(path.read_bytes(), path)
+        text = decode_file(read_small_file(path), path)
     except OSError as error:
         raise StoreError(f"{path}: the jaas file cannot be read: {error.strerror}") from error
     except BadInput as error:

@@ -25,6 +25,7 @@ from consensus_lab.zookeeper.serve.configuration.settings import Settings, TlsSe
 from consensus_lab.zookeeper.serve.errors import ListenError, StoreError
 from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.security.key_stores import Store
+from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 CLIENT_AUTH = {"need": ssl.CERT_REQUIRED, "want": ssl.CERT_OPTIONAL, "none": ssl.CERT_NONE}
@@ -113,7 +114,7 @@ def _password(config: Config, store_key: str, password: str, password_file: Path
         return password
     place = config.place(f"zookeeper.{store_key}.passwordPath")
     try:
-        text = decode_file(password_file.read_bytes(), password_file)
+        text = decode_file(read_small_file(password_file), password_file)
     except BadInput as error:
         raise StoreError(f"{place}{error}") from error
     except OSError as error:
