@@ -17,8 +17,8 @@ from consensus_lab.scenarios.user_files import read_text
 
 FORMAT = 1
 """The version of the file's format."""
-SEPARATORS = re.compile(r"[\s,.、;>→-]")
-"""What a student may write between the letters of a schedule."""
+SEPARATORS = re.compile(r"[\s,.。、;!>→-]")
+"""What a student may write between the letters of a schedule, or after them. The site's practise.js allows the same."""
 
 
 class Verdict(NamedTuple):

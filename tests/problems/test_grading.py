@@ -35,7 +35,7 @@ def test_the_command_in_the_key_grades_a_schedule(kind, monkeypatch):
     monkeypatch.chdir("exam/key")
 
     right = re.findall(r"Answer: (.*)\*\*", key)[-1].split(" or ")
-    for answer in (*right, ", ".join(example.lower())):
+    for answer in (*right, ", ".join(example.lower()), *(f"{'，'.join(example)}{end}" for end in ".。．｡！")):
         result = problems("--grade", file, *answer.split())
         assert result.exit_code == 0
         assert re.fullmatch(r"[A-H]+ is correct\.\n", result.output)

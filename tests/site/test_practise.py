@@ -1,5 +1,7 @@
 """At the end of a chapter the page's Python makes problems, and the page checks the answers."""
 
+from itertools import cycle
+
 import pytest
 from selenium.webdriver.common.by import By
 
@@ -22,9 +24,14 @@ class Reader:
         browser.execute_script("arguments[0].dataset.seed = 'fixed'", self.box)
         browser.execute_script(SLOWER_CLOCK)
         self.number = 0
+        self.endings = cycle("。.")
 
     def find(self, selector):
         return until(lambda: self.box.find_element(By.CSS_SELECTOR, selector), STARTS)
+
+    def reload(self):
+        self.browser.refresh()
+        self.box = self.browser.find_element(By.CLASS_NAME, "practise")
 
     def click(self, selector):
         self.browser.execute_script("arguments[0].click()", self.find(selector))
@@ -46,7 +53,7 @@ class Reader:
         for at, (part, answer) in enumerate(zip(parts, answers, strict=True)):
             if not part["options"]:
                 self.find("[type=text]").send_keys(
-                    ", ".join(answer[-1].lower()) if part["outcomes"] else answer[0].lower()
+                    ", ".join(answer[-1].lower()) + next(self.endings) if part["outcomes"] else answer[0].lower()
                 )
             for option in answer if part["options"] else ():
                 self.click(f'[name=answer{at}][value="{option}"]')
@@ -86,3 +93,9 @@ def test_right_and_wrong_answers_are_told_apart_and_the_run_is_shown(browser, ad
     look(browser, width=390)
     reader.click(".practise-run button")
     reader.find(f'.practise-run svg[width="{NARROW.width}"]')
+
+    reader.reload()
+    assert reader.find(".practise-verdict").text == verdict
+    assert reader.find(".practise-status").text == "3 of 5 correct"
+    assert browser.execute_script("return ConsensusLab.python.life") == 0, "a reload starts no Python"
+    browser.execute_script("sessionStorage.clear()")

@@ -7,10 +7,11 @@
   const button = (textContent, onclick) => make("button", "md-button", { type: onclick ? "button" : "submit", textContent, onclick });
 
   // "7 b" is 7B, "a, c, b" is ACB, and "16,50 s" is 16.5, also in the wide letters of a Chinese keyboard.
+  // Any answer may end like a sentence.
   function plain(text) {
-    const bare = text.normalize("NFKC").toUpperCase().replace(/\s/g, "");
+    const bare = text.normalize("NFKC").toUpperCase().replace(/\s/g, "").replace(/[,.。、;!]+$/, "");
     const number = /^(\d+(?:[.,。]\d+)?)(S|秒|BYTES|字节)?$/.exec(bare);
-    return number ? String(Number(number[1].replace(/[,。]/, "."))) : bare.replace(/[,.、;>→-]+(?=[A-Z])/g, "");
+    return number ? String(Number(number[1].replace(/[,。]/, "."))) : bare.replace(/[,.。、;!>→-]+(?=[A-Z])/g, "");
   }
 
   // Of ticks all must agree. A written answer is one of those listed, because several schedules may be right.
@@ -41,10 +42,15 @@
     return { lucky: "", wrong: `${outcome} ${list && cause}`.trim() };
   }
 
+  // A tab keeps the score and the open problem of each chapter.
+  const KEY = `consensus-lab:${location.pathname}:practice`;
+  const isReturning = () => ["reload", "back_forward"].includes(performance.getEntriesByType("navigation")[0]?.type);
+
   class Practice {
     number = 0;
     tried = 0;
     solved = 0;
+    open = null; // {problem, easy, texts, isChecked}
 
     constructor(box) {
       this.box = box;
@@ -55,6 +61,24 @@
       const foot = make("div", "practise-row practise-foot");
       foot.append(this.more, button(lab.tr("An easy warm-up"), () => this.next(true)), this.status);
       box.replaceChildren(this.body, foot);
+      try { this.restore(JSON.parse(sessionStorage.getItem(KEY))); } catch { this.body.replaceChildren(); }
+    }
+
+    save() {
+      const { number, tried, solved, open } = this;
+      try { sessionStorage.setItem(KEY, JSON.stringify({ seed: this.box.dataset.seed, number, tried, solved, open })); } catch { /* full or forbidden */ }
+    }
+
+    // This needs no Python. On a new visit, a problem that has had its verdict is over.
+    restore(saved) {
+      if (!saved) return;
+      const { seed, number, tried, solved, open } = saved;
+      Object.assign(this, { tried, solved });
+      this.count();
+      if (open.isChecked && !isReturning()) return;
+      Object.assign(this, { number, open });
+      this.box.dataset.seed = seed;
+      this.show();
     }
 
     ask(script, easy = false, size = lab.sizeFor(this.body)) {
@@ -65,12 +89,15 @@
     async next(easy) {
       if (this.isBusy) return;
       this.isBusy = true;
-      const loaded = this.number ? () => {} : lab.showLoading(this.status);
+      const loaded = this.hasPython ? () => {} : lab.showLoading(this.status);
       try {
-        this.show(await this.ask("", easy).finally(loaded), easy);
+        const problem = await this.ask("", easy).finally(loaded);
+        this.hasPython = true;
+        this.open = { problem, easy, texts: problem.parts.map(() => []), isChecked: false };
+        this.show().focus();
         this.number += 1;
-        this.more.textContent = lab.tr("Another problem");
         this.count();
+        this.save();
       } catch (error) {
         this.status.textContent = error.message;
       }
@@ -82,41 +109,71 @@
       this.status.textContent = tried ? lab.tr("{solved} of {tried} correct", { solved, tried }) : "";
     }
 
-    show({ title, statement, parts }, easy) {
+    // Shows the open problem, and returns its heading.
+    show() {
+      const { open } = this, { title, statement, parts } = open.problem;
       const heading = make("p", "practise-title", { textContent: title, tabIndex: -1 }), form = make("form", "");
-      if (easy) heading.prepend(make("span", "practise-easy", { textContent: lab.tr("Warm-up") }), " ");
+      if (open.easy) heading.prepend(make("span", "practise-easy", { textContent: lab.tr("Warm-up") }), " ");
       const rows = parts.map((part, at) => {
         const row = make("fieldset", "practise-row", { ariaLabel: named(parts, at, part.question) });
         if (parts.length > 1) row.append(make("strong", "", { textContent: lab.tr("Case {number}", { number: at + 1 }) }));
         row.append(...inputs(part, `answer${at}`));
+        for (const input of row.elements) {
+          if (input.type === "text") input.value = open.texts[at][0] ?? "";
+          else input.checked = open.texts[at].includes(input.value);
+        }
         return row;
       });
-      const check = button(lab.tr("Check my answer"));
-      const draw = (at) => this.ask(parts[at].run).catch((error) => ({ error })), first = draw(0);
-      form.append(...rows, check);
+      const draw = (at) => this.ask(parts[at].run).catch((error) => ({ error })), first = this.hasPython ? draw(0) : null;
+      const runOf = (at) => (!at && first) || draw(at);
+      const read = () => {
+        open.texts = parts.map((_, at) => new FormData(form).getAll(`answer${at}`).filter((text) => text.trim()));
+        this.save();
+      };
+      form.append(...rows, button(lab.tr("Check my answer")));
+      form.oninput = read;
       form.onsubmit = (event) => {
         event.preventDefault();
-        const texts = parts.map((_, at) => new FormData(form).getAll(`answer${at}`).filter((text) => text.trim()));
-        if (texts.some((own) => !own.length)) {
+        read();
+        if (open.texts.some((own) => !own.length)) {
           this.status.textContent = parts.length > 1 ? lab.tr("Answer each case first.") : lab.tr("Give an answer first.");
           return;
         }
-        for (const row of rows) row.disabled = true;
-        check.remove();
-        const given = texts.map((own, at) => parts[at].options.length ? own : own.map(plain));
-        const missed = parts.findIndex((part, at) => !fits(part, given[at], part.right)), shown = Math.max(missed, 0);
+        const { isRight, verdicts, addRun } = this.showVerdicts(form, rows, runOf);
+        open.isChecked = true;
         this.tried += 1;
-        this.solved += missed < 0;
+        this.solved += isRight;
         this.count();
-        const verdicts = parts.map((_, at) => judge(parts, at, rows[at], given[at], easy)), figure = make("div", "practise-run");
-        if (parts.length > 1) figure.append(make("div", "", { textContent: lab.tr("The run of case {number}", { number: shown + 1 }) }));
-        this.body.append(...verdicts, figure);
+        this.save();
         verdicts[0].focus();
-        const redraw = (size) => this.ask(parts[shown].run, false, size);
-        (shown ? draw(shown) : first).then(({ rounds, error }) => error ? figure.append(error.message) : showRun(figure, rounds, redraw));
+        addRun();
       };
       this.body.replaceChildren(heading, make("div", "practise-statement", { innerHTML: statement }), form);
-      heading.focus();
+      this.more.textContent = lab.tr("Another problem");
+      if (open.isChecked) this.showVerdicts(form, rows, runOf);
+      return heading;
+    }
+
+    showVerdicts(form, rows, runOf) {
+      const { problem: { parts }, texts, easy } = this.open;
+      for (const row of rows) row.disabled = true;
+      form.querySelector("[type=submit]").remove();
+      const given = texts.map((own, at) => parts[at].options.length ? own : own.map(plain));
+      const missed = parts.findIndex((part, at) => !fits(part, given[at], part.right)), shown = Math.max(missed, 0);
+      const verdicts = parts.map((_, at) => judge(parts, at, rows[at], given[at], easy)), figure = make("div", "practise-run");
+      this.body.append(...verdicts, figure);
+      const addRun = async () => {
+        const waiting = make("div", "");
+        const loaded = this.hasPython ? () => {} : lab.showLoading(waiting);
+        figure.replaceChildren(waiting);
+        const { rounds, error } = await runOf(shown).finally(loaded);
+        figure.replaceChildren();
+        if (parts.length > 1) figure.append(make("div", "", { textContent: lab.tr("The run of case {number}", { number: shown + 1 }) }));
+        if (error) figure.append(error.message);
+        else showRun(figure, rounds, (size) => this.ask(parts[shown].run, false, size));
+      };
+      figure.append(button(lab.tr("Show the run"), addRun)); // After a reload, Python starts only if the reader asks.
+      return { isRight: missed < 0, verdicts, addRun };
     }
   }
 
