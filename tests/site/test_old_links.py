@@ -159,7 +159,7 @@ def test_the_text_of_a_rule_is_shown_if_it_hangs_python_or_if_its_story_is_missi
     browser.execute_script(HURRY_PYTHON)
     report = report_on(board, link(2, TIMEOUT, {"Coordinator.give_up": "while True:\n    pass"}))
     assert "release 0.4.0" in report
-    assert "Does your rule terminate?" in report
+    assert "check that your rule terminates" in report
     assert board.do("laboratory.story") == COMMITS
 
 

@@ -99,8 +99,9 @@
     }
 
     // Calls function(workbook, **values) of a module. What it caches stays until the next grading.
-    call(call, { foreign = false, ...values } = {}) {
-      return this.#inTurn((ask) => ask({ call, ...values }, { edited: true }), { foreign });
+    // `outlasts` is for a function that limits its own steps, so that a busy computer may take as long as it needs.
+    call(call, { foreign = false, outlasts = false, ...values } = {}) {
+      return this.#inTurn((ask) => ask({ call, ...values }, { edited: !outlasts, outlasts }), { foreign });
     }
 
     // -- files ---------------------------------------------------------------------------------------------------------

@@ -147,7 +147,7 @@
     // clean memory. `outlasts`: wait as long as Python code runs, for it has limits of its own.
     ask(question, { edited = false, fresh = false, signal, ...options } = {}) {
       const late = edited
-        ? lab.tr("Python did not respond within 30 seconds, so it was stopped. Does your rule terminate?")
+        ? lab.tr("Python did not respond within 30 seconds, so it was stopped. If your computer is busy, try again. Otherwise check that your rule terminates.")
         : lab.tr("Python did not respond within 30 seconds, so it was stopped. Try again.");
       const answered = this.#turn.then(async () => {
         do await this.start(); while (!this.#ready);

@@ -57,6 +57,20 @@ def take_the_unit(browser, name: str) -> None:
             write_the_rule(card, lesson, step, errs=True)
 
 
+def let_python_fail_once(card: Place) -> None:
+    """On a very busy computer, the page may give up on Python. The run then stays where it is."""
+    picture = card.read(".trial-picture")
+    card.browser.execute_script(
+        """const { prototype } = ConsensusLab.Python, { ask } = prototype;
+        const silence = Object.assign(new Error("No reply."), { died: "silent" });
+        prototype.ask = async () => { prototype.ask = ask; throw silence; };"""
+    )
+    card.click(".trial-next")
+    card.find(".trial-restart")
+    assert card.read(".trial-next") == "Try again"
+    assert card.read(".trial-picture") == picture
+
+
 def run_my_lock(card: Place) -> None:
     card.click(".trial .step-words")
     until(lambda: card.numbers(".system-count")[:2] == [3, 3])
@@ -71,6 +85,8 @@ def run_my_lock(card: Place) -> None:
     }
     for action, result in results.items():
         assert card.read(".trial-next.step-primary") == action
+        if action == "Kill the leader":
+            let_python_fail_once(card)
         card.click(".trial-next")
         assert result in card.read(".trial .step-heading")
         assert not card.out_of_sight(".trial-picture", ".trial-next")

@@ -95,17 +95,28 @@
         this.#playedFiles = JSON.stringify(lessons);
         const work = this.scope ? { lessons } : { files };
         /** @type {Outcome} */
-        const outcome = await engine.grader.call(this.simulation, { actions, ...work, ...marks });
+        const outcome = await engine.grader.call(this.simulation, { actions, ...work, ...marks, outlasts: true });
         stopShowing?.();
         this.desk.warmUp();
         fill(progress);
         await this.#showMoments(outcome.moments, request);
         if (request === this.#request) this.#showOutcome(outcome, actions);
       } catch (error) {
-        if (request === this.#request) this.#offer(reasonOf(error));
+        if (request !== this.#request) return;
+        // If Python itself has died, that says nothing about the learner's code, and the run so far is still good.
+        const hasDied = error instanceof Error && "died" in error;
+        if (hasDied && actions.length > 0) this.#offerRetry(reasonOf(error), actions);
+        else this.#offer(reasonOf(error));
       } finally {
         stopShowing?.();
       }
+    }
+
+    /** @param {string} reason @param {string[]} actions */
+    #offerRetry(reason, actions) {
+      const restart = button("trial-restart.step-plain", lab.tr("Start again"), () => this.#play([]));
+      const retry = button("trial-next.step-primary", lab.tr("Try again"), () => this.#play(actions));
+      this.bar.show("plain", [make("p", reason)], [restart, retry]);
     }
 
     /** @param {Moment[]} moments @param {object} request */
