@@ -104,8 +104,8 @@ def test_both_interfaces_load_the_file_that_is_handed_in():
     shown = " ".join(invoke("learn", "pack", PING.name, "Ada").output.split())
     lesson = {"files": {"exercise.py": book.text}, "shipped": PING.read("exercise.py")}
     warning, _ = half_written(book, {PING.name: lesson})
-    assert "exercise.py, line 1: ImportError" in warning
-    assert warning in shown
+    assert "exercise.py, line 1: ImportError" in warning["sentence"]
+    assert warning["sentence"] in shown
     assert "2 of 3 exercises" in shown
 
 

@@ -103,6 +103,13 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     assert "it fails a test" in Place(newcomer, ".step-rules").read("li:nth-child(2)")
 
 
+def see_what_an_endless_loop_prints(card: StepOnPage) -> None:
+    signature = card.text.partition(":\n")[0]
+    card.write(f"{signature}:\n    while True:\n        print('hello')\n")
+    assert "a loop that never ends" in card.run()
+    assert card.read(".step-prints pre").endswith("hello")
+
+
 def run_it_until_it_breaks(card: StepOnPage) -> None:
     """The rule does nothing, which the story doesn't reveal. An edit ends the search, and the failing case stays."""
     edit = f"{FIELD} arguments[0].closest('lesson-step').querySelector('.step-harm').click(); {PASTE}"
@@ -174,7 +181,12 @@ def hand_in_a_half_written_step(student: Student, card: StepOnPage, folder: Path
     marks = stored(student.browser)["marks"]
     assert ending.numbers(".step-points")[0] == marks["CountingCoordinator"]["earned"]
     ending.click(".step-hand-in")
-    assert "inquire is half-written" in student.read("dialog .work-unfinished p")
+    last_line = len(card.text.rstrip().splitlines())
+    assert f"line {last_line} of your rule inquire: “if reason”" in student.read("dialog .work-unfinished p")
+    student.click("dialog .work-unfinished a")
+    student.until(lambda: card.all("code-editor:focus-within"))
+    ending.click(".step-hand-in")
+    student.find("dialog .work-unfinished a")
     student.find("dialog input").send_keys("Ada")
     pack = student.downloaded(folder, lambda: student.press(Keys.ENTER))
     student.click(".work-close")

@@ -13,21 +13,24 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.grading.exercise_text import Flaw, set_aside_broken
 from consensus_lab.grading.lessons import FILES
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
 from consensus_lab.grading.runner.stray_bytes import encoding_trouble_of
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_text
 from consensus_lab.site.browser.grading.importing import merged_record
 from consensus_lab.steps.earlier_work import EarlierFile, filler_of
+from consensus_lab.steps.methods import rule_at
 from consensus_lab.work.ancestry import Fingerprint
 from consensus_lab.work.answers import Work
 from consensus_lab.work.archives import destination_for
 from consensus_lab.work.course_files import is_course_secret
 from consensus_lab.work.exports import Record, files_of_record, write_files
-from consensus_lab.work.loading_check import check_by_loading
+from consensus_lab.work.loading_check import LoadingCheck, check_by_loading
 from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, ancestors_of_a_copy, name_of_pack, pack, pack_lessons
 from consensus_lab.work.progress import cost_of_half_written, half_written_notes
 from consensus_lab.work.reader import chosen_in, read_work
@@ -116,23 +119,38 @@ def _download(name: str, data: bytes) -> Json:
     return {"name": name, "bytes": b64encode(data).decode()}
 
 
-def half_written(workbook: Workbook, lessons: Mapping[str, Json]) -> list[str]:
-    """Return the warnings for a student who is about to hand in. Each lesson has its "files" and its "shipped" text."""
+def half_written(workbook: Workbook, lessons: Mapping[str, Json]) -> list[Json]:
+    """Return the warnings for a student who is about to hand in. Each lesson has its "files" and its "shipped" text.
+
+    Each warning has a "sentence". One that is about a line also has the entries of `_place_of`.
+    """
     modules = {name: workbook.lesson.read(name) for name in workbook.lesson.modules}
-    notes = []
+    warnings: list[Json] = []
     for name, lesson in lessons.items():
-        found = _notes_on_loading(name, modules | lesson["files"])
-        if found and _notes_on_loading(name, modules | {ANSWERS: lesson["shipped"]}):
+        text = lesson["files"][ANSWERS]
+        notes, remainder = _check(name, modules | lesson["files"])
+        if notes and _check(name, modules | {ANSWERS: lesson["shipped"]}).notes:
             # Even the starting file fails, because this Python lacks the modules of a teacher's other lesson.
-            found = half_written_notes(name, lesson["files"][ANSWERS])
-        notes += found
-    return [*notes, cost_of_half_written()] if notes else []
+            remainder = set_aside_broken(text)
+            notes = half_written_notes(name, text, remainder)
+        if remainder is None:
+            warnings += [{"sentence": note} for note in notes]
+            continue
+        for note, flaw in zip(notes, remainder.flaws, strict=True):
+            warnings.append({"sentence": note} | _place_of(flaw, name, text))
+    return [*warnings, {"sentence": cost_of_half_written()}] if warnings else []
 
 
-def _notes_on_loading(lesson: str, texts: Mapping[str, str]) -> list[str]:
+def _check(lesson: str, texts: Mapping[str, str]) -> LoadingCheck:
     with tempfile.TemporaryDirectory() as folder:
         write_files({name: text.encode(errors="replace") for name, text in texts.items()}, Path(folder))
-        return check_by_loading(lesson, Path(folder, ANSWERS)).notes
+        return check_by_loading(lesson, Path(folder, ANSWERS))
+
+
+def _place_of(flaw: Flaw, lesson: str, text: str) -> Json:
+    """Where a flaw is. The "rule" is empty if the loader's own sentence says more than the place would."""
+    rule = "" if flaw.sentence else rule_at(text, flaw)
+    return {"lesson": lesson, "exercise": flaw.name, "rule": rule, "line": flaw.line, "code": shortened(flaw.code)}
 
 
 # -- importing ---------------------------------------------------------------------------------------------------------

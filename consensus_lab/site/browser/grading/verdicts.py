@@ -110,6 +110,10 @@ def _with_crash_explained(result: Result, lesson: str, *, is_step: bool) -> Resu
 def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> Json:
     """Describe the result of one test for the page."""
     failure = result.shown
+    printed = result.printed
+    if editor and failure.printed:  # A step folds the details away, so it shows these lines under its own heading.
+        printed = textwrap.dedent("\n".join(failure.printed[1:]))
+        failure = failure._replace(printed=())
     folder = f"{Path.cwd()}/"
     sentence = failure.headline.replace(folder, "")
     details = textwrap.dedent("\n".join(details_beside(failure, result.picture))).replace(folder, "")
@@ -124,6 +128,7 @@ def _test_entry(result: Result, traces: dict[str, str], editor: Json | None) -> 
         "summary": failure.summary.replace(folder, ""),
         "question": failure.question,
         "details": details,
+        "printed": printed,
         "file": file,
         "line": line_number,
         "line_in_editor": editor_lines[0] if editor_lines else None,

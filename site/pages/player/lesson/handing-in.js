@@ -6,6 +6,7 @@
 
   /** @typedef {{name: string, blob: Blob}} Pack */
   /** @typedef {{work: any, engine: {grader: any}}} Place a lesson's workbench, or the desk of its steps */
+  /** @typedef {{sentence: string, lesson?: string, exercise?: string, rule?: string, line?: number, code?: string}} Warning */
 
   /** The records of the lessons in which the reader has written, without their earlier versions. @param {any} work */
   function begunLessons(work) {
@@ -17,7 +18,7 @@
   /**
    * Lets Python load each lesson as the teacher's grader will, and promises a warning of each part that fails.
    * @param {Place} place @param {Record<string, any>} records
-   * @returns {Promise<string[]>}
+   * @returns {Promise<Warning[]>}
    */
   async function warningsOn({ work, engine }, records) {
     /** @type {Record<string, object>} */
@@ -29,8 +30,33 @@
     try {
       return await engine.grader.halfWritten(lessons, Boolean(work.linked));
     } catch (error) {
-      return [lab.tr("Your files could not be checked: {reason}", { reason: /** @type {Error} */ (error).message })];
+      return [{ sentence: lab.tr("Your files could not be checked: {reason}", { reason: /** @type {Error} */ (error).message }) }];
     }
+  }
+
+  /**
+   * Promises a paragraph with a warning and a link to its line. It counts the lines as the editor behind that link does.
+   * @param {Warning} warning @param {Record<string, any>} records
+   * @param {boolean} isOwnWork false for code from a link, which no other page has
+   */
+  async function paragraphOn({ sentence, lesson: name, exercise, rule, line, code }, records, isOwnWork) {
+    const lesson = name && await lab.fetchStory(name, `work/${name}.js`).catch(() => null);
+    if (!lesson) return make("p.work-bad", sentence);
+    const step = lab.step.report?.stepWithLine(lab.step.desks.get(name), records[lesson.name].files["exercise.py"], line);
+    const place = { lesson: lesson.title, rule, line: step?.line ?? line, code };
+    const words = step
+      ? lab.tr("In {lesson}, Python cannot run line {line} of your rule {rule}: “{code}”.", place)
+      : lab.tr("In {lesson}, Python cannot run line {line} of the file, in your rule {rule}: “{code}”.", place);
+    const link = step
+      ? make("a", { href: `#${step.writing.card.frame.id}` }, lab.tr("Go to your rule {rule}", { rule: rule || step.writing.facts.rule }))
+      : make("a", { href: lab.lesson.addressOf(lesson, exercise) }, lab.tr("Open the whole file"));
+    link.addEventListener("click", (/** @type {Event} */ event) => {
+      link.closest("dialog").close();
+      if (!step) return;
+      event.preventDefault();
+      step.writing.goToLine(step.line);
+    });
+    return make("p.work-bad", rule ? words : sentence, " ", isOwnWork && link);
   }
 
   /**
@@ -45,8 +71,8 @@
     const warnings = make("div.work-unfinished", { role: "alert" });
     const said = make("p.work-said", { role: "status" });
     const advice = make("p.work-aside", lab.tr("Send the downloaded file to your teacher. If your browser unzips it, as Safari does, compress that folder and hand in the new zip."));
-    const checking = warningsOn({ work, engine }, records).then((notes) => {
-      fill(warnings, notes.map((note) => make("p.work-bad", note)));
+    const checking = warningsOn({ work, engine }, records).then(async (notes) => {
+      fill(warnings, await Promise.all(notes.map((note) => paragraphOn(note, records, !work.linked))));
       return notes.length > 0;
     });
 

@@ -101,5 +101,11 @@
     return graders.get(lesson.name);
   }
 
-  Object.assign(lab.lesson, { marks: { checksum, stamp, stampsOf, markOf, verdictOf, rememberPoints, remember }, workOn, graderOf });
+  /** The address of a lesson's page, with the whole file open at an exercise. @param {any} lesson @param {string} exercise */
+  function addressOf(lesson, exercise) {
+    const number = lesson.exercises.findIndex((/** @type {any} */ { name }) => name === exercise) + 1;
+    return `lesson-${lesson.name.slice(3).replaceAll("_", "-")}.html#do&exercise=${number}`;
+  }
+
+  Object.assign(lab.lesson, { marks: { checksum, stamp, stampsOf, markOf, verdictOf, rememberPoints, remember }, workOn, graderOf, addressOf });
 })(window.ConsensusLab);

@@ -228,10 +228,7 @@
     }
 
     /** The address of the lesson's page, on which the whole file is open. @param {string} exercise */
-    addressOf(exercise) {
-      const number = this.lesson.exercises.findIndex((/** @type {any} */ { name }) => name === exercise) + 1;
-      return `lesson-${this.lesson.name.slice(3).replaceAll("_", "-")}.html#do&exercise=${number}`;
-    }
+    addressOf(exercise) { return lab.lesson.addressOf(this.lesson, exercise); }
   }
 
   function conflictNotice() {

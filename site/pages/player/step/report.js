@@ -42,19 +42,30 @@
   }
 
   /**
+   * The step on this page whose editor holds a line of a lesson's file, and the number that it shows for that line.
+   * @param {any} desk @param {string} file @param {number} line
+   * @returns {{writing: any, line: number} | null}
+   */
+  function stepWithLine(desk, file, line) {
+    for (const step of document.querySelectorAll("lesson-step")) {
+      const writing = /** @type {any} */ (step).view?.writing;
+      if (!writing?.facts.isRule || writing.desk !== desk) continue;
+      const lines = new Lines(file, writing.facts.name, writing.editor?.value ?? "");
+      const lineInEditor = lines.inEditor(line === lines.range.next ? lines.range.last : line);
+      if (lineInEditor !== null) return { writing, line: lineInEditor };
+    }
+    return null;
+  }
+
+  /**
    * A button that leads to a line in another step's editor, or else a link to the whole file.
    * @param {any} writing @param {string} file @param {number} line
    */
   function wayToLine({ card, facts }, file, line) {
-    /** The line in the editor of another step, or null. @param {any} other */
-    function lineIn(other) {
-      const lines = new Lines(file, other.facts.name, "");
-      return lines.inEditor(line === lines.range.next ? lines.range.last : line);
-    }
-    const writings = [...document.querySelectorAll("lesson-step")].map((/** @type {any} */ step) => step.view?.writing);
-    const other = writings.find((each) => each?.desk === card.desk && lineIn(each) !== null);
-    if (!other?.facts.isRule) return make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
-    return button("step-elsewhere.step-link", lab.tr("Go to your rule {rule}", { rule: other.facts.rule }), () => other.goToLine(lineIn(other)));
+    const other = stepWithLine(card.desk, file, line);
+    if (!other) return make("a", { href: card.desk.addressOf(facts.name) }, lab.tr("Open the whole file"));
+    const label = lab.tr("Go to your rule {rule}", { rule: other.writing.facts.rule });
+    return button("step-elsewhere.step-link", label, () => other.writing.goToLine(other.line));
   }
 
   /**
@@ -122,5 +133,5 @@
     return [make("p.step-heading", `✓ ${heading}`), ...notes, unjudged, tally, ...(report ? [...warnings(report), prints(report.printed)] : [])];
   }
 
-  lab.step.report = { Lines, failure, shortcomingsIn, success, unfinished };
+  lab.step.report = { Lines, failure, shortcomingsIn, stepWithLine, success, unfinished };
 })(window.ConsensusLab);
