@@ -1,6 +1,7 @@
 # The index of the English edition: each chapter with the terms that it explains, and their other spellings. A search
 # for one of them gives this chapter first, however often other pages use the word. A manual lists its commands in
 # the same way, with the name of their program. Unlike a term, a command doesn't raise its page in any other search.
+# Questions on how to do something are listed in pages/player/search/tasks.js.
 install: [install, installation, consensus-lab site, consensus-lab python, consensus-lab pytest, make serve, make lab, uv tool]
 figures: [legend]
 distribution: [CAP, CAP theorem, BASE, split brain, network partition, netsplit, two generals, failure detector]
@@ -33,11 +34,11 @@ inside-the-client: [ClientCnxn, SendThread, EventThread, chroot]
 wire: [Jute, wire protocol, serialization, serialisation]
 zookeeper-inside: [request processor, SessionTracker]
 disk: [snapshot, transaction log, txnlog, write-ahead log, WAL]
-zookeeper: [run ZooKeeper, start ZooKeeper, run the server, start the server, run a server, start a server, run the ZooKeeper node, start the ZooKeeper node, consensus-lab zk serve]
-ensemble: [start a cluster, run a cluster, start an ensemble, run an ensemble, start a ZooKeeper cluster, run a ZooKeeper cluster, consensus-lab zk show, consensus-lab zk ensemble]
+zookeeper: [consensus-lab zk serve]
+ensemble: [consensus-lab zk show, consensus-lab zk ensemble]
 screen: [consensus-lab play]
 in-the-terminal: [consensus-lab learn, consensus-lab learn pack]
 your-own-protocol: [consensus-lab new protocol]
-checking: [run the model checker, use the model checker, consensus-lab check]
+checking: [consensus-lab check]
 publishing: [mkdocs serve]
 measurements: [make test]

@@ -89,14 +89,32 @@ QUESTIONS = {
 """Questions in a learner's words, each with a section that answers it. The last is a chapter's question on the map."""
 RUNNING_A_SERVER = {
     "en": ("how do I run the ZooKeeper node", "run zookeeper", "how to start zookeeper", "start the server"),
-    "zh": ("启动 ZooKeeper", "运行 ZooKeeper", "怎么启动 ZooKeeper 节点"),
+    "zh": ("启动 ZooKeeper", "运行 ZooKeeper", "怎么启动 ZooKeeper 节点", "怎么启动服务器", "怎么把服务器跑起来"),
 }
+HANDING_IN = {
+    "en": ("how do I hand in my homework", "how to submit my assignment"),
+    "zh": ("怎么交作业", "如何提交作业", "作业怎么交给老师？"),
+}
+ABOUT_THE_PROTOCOLS = (
+    "what happens when a server starts",
+    "why does a server stop",
+    "事务怎么提交",
+    "服务器启动时做什么",
+)
+"""These have the words of a task in the manuals, but ask for none."""
+MISSING_MANUALS = """
+const [done] = arguments;
+const wanted = ConsensusLab.search.tasks.flatMap(({ locations }) => locations);
+const isIn = (docs, place) => docs.some(({ location, text }) => location === place && text);
+const missingIn = ({ docs }) => wanted.filter((place) => !isIn(docs, place));
+fetch("search/search_index.json").then((reply) => reply.json()).then(missingIn).then(done);
+"""
 RUNNING_AN_ENSEMBLE = {
     "en": ("how do I start a ZooKeeper cluster", "run an ensemble", "start a cluster"),
     "zh": ("怎么启动 ZooKeeper 集群", "运行集群", "启动集群"),
 }
 RUNNING_THE_CHECKER = {"en": ("run the model checker",), "zh": ("运行模型检查器", "怎么使用模型检查器")}
-GRADING = {"en": {"how do I grade a class": "teaching"}, "zh": {"怎么打分": "grading", "批改作业": "grading"}}
+GRADING = {"en": {"how do I grade a class": "teaching"}, "zh": {"怎么打分": "teaching", "批改作业": "teaching"}}
 MANUAL_BY_COMMAND = {
     "make serve": "install",
     "make lab": "install",
@@ -204,6 +222,7 @@ def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(bro
     wanted = dict.fromkeys(RUNNING_A_SERVER[language], "zookeeper")
     wanted |= dict.fromkeys(RUNNING_AN_ENSEMBLE[language], "ensemble")
     wanted |= dict.fromkeys(RUNNING_THE_CHECKER[language], "checking")
+    wanted |= dict.fromkeys(HANDING_IN[language], "in-the-terminal")
     wanted |= GRADING[language]
     wanted |= MANUAL_BY_COMMAND | manual_of_each_command_in_the_readme()
     wanted |= {"check": "checking", "zk show": "ensemble"}  # without the name of the program
@@ -212,6 +231,12 @@ def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(bro
     assert found == wanted
     assert first_sections(browser, "zk show")[0] == "ensemble#watch-an-ensemble-at-work"
     assert "in-the-terminal#with-pytest" in first_sections(browser, "pytest lessons/03_paxos")
+    assert first_sections(browser, RUNNING_A_SERVER[language][-1])[0] == "zookeeper#a-single-server"
+    assert browser.execute_async_script(MISSING_MANUALS) == []
+    tasks = "return arguments[0].flatMap(ConsensusLab.search.sectionsForTask)"
+    assert browser.execute_script(tasks, ABOUT_THE_PROTOCOLS) == []
+    first_page(browser, "uv tool install")
+    assert any("uv tool install --reinstall ." in text for text in texts(browser, ".md-search-result__item p"))
 
 
 def test_how_a_query_is_read_and_its_results_are_shown(browser, address):

@@ -7,7 +7,7 @@
 
   /** The types of the messages between the theme and its worker. */
   const [SETUP, READY, QUERY, RESULT] = [0, 1, 2, 3];
-  const SCRIPTS = ["words.js", "synonyms.js", "spelling.js", "sections.js", "query.js", "ranking.js", "results.js"];
+  const SCRIPTS = ["words.js", "synonyms.js", "tasks.js", "spelling.js", "sections.js", "query.js", "ranking.js", "results.js"];
   const thisScript = /** @type {HTMLScriptElement} */ (document.currentScript).src;
   const postToWorker = Worker.prototype.postMessage;
   /** @type {WeakMap<Worker, import("./results.js").Search>} */

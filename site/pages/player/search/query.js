@@ -15,6 +15,7 @@
  * @property {boolean} isName Whether the whole query is one name, such as PersistentNode, step_down or java.env.
  * @property {string[]} quoted The phrases in quotation marks, which a result must contain.
  * @property {import("./sections.js").Page} [chapter] The page that explains the query, if that is a term or a command.
+ * @property {string[]} manuals The locations of the sections that explain the task that it asks about (tasks.js).
  * @property {string} [command] That command as a phrase, without its arguments.
  * @property {string} [completion] The most frequent word that begins with the last word, if that is unfinished.
  */
@@ -90,7 +91,8 @@
       const [, thrown, errorCode] = THROWN.exec(typed) ?? [];
       let text = thrown ?? (errorCode ? `${errorCode}Exception` : typed.normalize("NFKC").trim());
       const isException = /^\w+Exception$/i.test(text);
-      if (!isException && !this.chapterFor(text)) text = this.spelling.corrected(text);
+      const isUnderstood = isException || this.chapterFor(text) || this.manualsFor(text).length > 0;
+      if (!isUnderstood) text = this.spelling.corrected(text);
       let chapter = this.chapterFor(text);
       if (chapter) text = text.replace(AROUND_A_TERM, "");
       const command = chapter ? undefined : this.commandIn(text);
@@ -113,9 +115,15 @@
         isName: NAME.test(text) && !search.synonyms.has(search.phraseIn(text)),
         quoted,
         chapter,
+        manuals: chapter ? [] : this.manualsFor(text),
         command,
         completion,
       };
+    }
+
+    /** @param {string} text @returns {string[]} */
+    manualsFor(text) {
+      return search.tokensOf(text).length > MOST_TOKENS ? [] : search.sectionsForTask(text);
     }
 
     /** @param {string} text */

@@ -110,6 +110,21 @@
   }
 
   /**
+   * Return a hit for each section that explains the query's task, even if it has none of the query's words.
+   * @param {Query} query
+   * @param {import("./sections.js").Course} course
+   * @param {Hit[]} hits
+   * @returns {Hit[]}
+   */
+  function manualsOf(query, course, hits) {
+    const sections = query.manuals.flatMap((place) => course.sections.filter(({ location }) => location === place));
+    return sections.map((section) => {
+      const passage = hits.find((hit) => hit.section === section)?.passage ?? search.sentencesOf(section).slice(0, 2);
+      return { section, score: Infinity, passage };
+    });
+  }
+
+  /**
    * @param {Hit[]} hits
    * @param {Keyword[]} keywords
    * @param {Keyword[]} unknown
@@ -148,11 +163,8 @@
       const query = reader.read(typed);
       /** @type {{ hits: Hit[], unknown: Keyword[] }} */
       const { hits: ranked, unknown } = ranking.rank(query);
-      let hits = ranked;
-      if (query.chapter?.sections.length) {
-        const first = explanationOf(query.chapter, query, ranked);
-        hits = [first, ...ranked.filter(({ section }) => section !== first.section)];
-      }
+      const first = query.chapter?.sections.length ? [explanationOf(query.chapter, query, ranked)] : manualsOf(query, course, ranked);
+      const hits = [...first, ...ranked.filter(({ section }) => !first.some((hit) => hit.section === section))];
       return { items: groupedByPage(hits, query.keywords, unknown), suggest: query.completion ? [query.completion] : [] };
     };
   }

@@ -40,6 +40,9 @@
 
   /** The build has put one of these between any two Chinese words. */
   const ZERO_WIDTH_SPACE = /\u200b/g;
+  /** An invisible character, which keeps the punctuation in code from being taken for that of its sentence. */
+  const WORD_JOINER = "\u2060";
+  const INLINE_CODE = /<code>.*?<\/code>/gs;
   const END_OF_BLOCK = /<\/(?:p|li|pre)>|(?=<pre>)/;
   const END_OF_SENTENCE = /(?<=[.?!]["”)]?)\s+|(?<=[。？！])/;
   const DEFINED_TERM = /(?<=\b(?:called|known as)\s+)(?:[\w-]+\s*){1,3}|(?<=称为|称作|叫作|叫做)[\p{L} -]{1,8}/gu;
@@ -57,14 +60,24 @@
   }
 
   /**
+   * Cut a paragraph into sentences. A dot inside code, as in `pip install .`, ends none, and keeps its space.
+   * @param {string} html
+   */
+  function sentencesIn(html) {
+    const guarded = html.replace(INLINE_CODE, (code) => code.replace(/[,.:?!)]|(?<!&[#\w]+);/g, `${WORD_JOINER}$&${WORD_JOINER}`));
+    const sentences = plainText(guarded).split(END_OF_SENTENCE);
+    return sentences.map((text) => text.replace(/\s+(?=[,.:;?)](?:\s|$))/g, "").replaceAll(WORD_JOINER, ""));
+  }
+
+  /**
    * @param {Section} section
    * @returns {Sentence[]} Its sentences. In a listing, each line counts as a sentence.
    */
   function sentencesOf(section) {
     section.sentences ??= section.html.split(END_OF_BLOCK).flatMap((block) => {
       const isCode = block.startsWith("<pre>");
-      const texts = plainText(block).split(isCode ? "\n" : END_OF_SENTENCE);
-      const tidied = texts.map((text) => text.replace(/\s+/g, " ").replace(/ (?=[,.:;?)](?: |$))/g, "").trim());
+      const texts = isCode ? plainText(block).split("\n") : sentencesIn(block);
+      const tidied = texts.map((text) => text.replace(/\s+/g, " ").trim());
       return tidied.filter(Boolean).map((text) => ({ text, phrase: search.phraseIn(text), isCode }));
     });
     return section.sentences;

@@ -91,6 +91,17 @@
     disconnect, connection loss, connection breaks, lost connection
     permission, ACL, access control, authorization
     performance, throughput, latency, fast
+    homework, assignment
+    hand in, submit, turn in
+    上交, 递交, 交
+    作业, 练习, 习题
+    启动, 开启
+    停止, 关闭, 关掉
+    查看, 显示
+    分数, 得分, 成绩
+    评分, 打分, 批改
+    电脑, 计算机
+    升级, 更新
     持久化, 落盘, 写盘, 刷盘, 磁盘, 存盘
     崩溃, 宕机, 挂了, 挂掉, 故障, 失效, 死机
     重启, 恢复
