@@ -2,7 +2,8 @@
 // because a service worker serves only its own folder and those below it.
 //
 // One worker serves one build, whose name is in the worker's address. A browser lets a new worker wait until no page of
-// the old one is open, or until the reader asks for it. So a page never gets files of two builds.
+// the old one is open, or until the reader asks for it. So a page never gets files of two builds. A page in a
+// language that the copy lacks comes from the network, and so do the files that it asks for.
 "use strict";
 
 const ROOT = new URL("./", location).href;
@@ -18,20 +19,50 @@ async function replaceOtherBuilds() {
   await clients.claim();
 }
 
-async function answer(request, path) {
+async function kept(address) {
+  const { origin, pathname } = new URL(address), path = origin + pathname;
   // Some hosts show their pages without ".html".
   for (const file of path.endsWith("/") ? [`${path}index.html`] : [path, `${path}.html`]) {
-    const kept = await caches.match(file, { cacheName }).catch(() => null);
-    if (kept) return kept;
+    const found = await caches.match(file, { cacheName }).catch(() => null);
+    if (found) return found;
   }
-  return fetch(request);
+  return null;
+}
+
+// Without a network, a page in another language leads to the same page in the language that the copy has.
+async function inKeptLanguage(path) {
+  const [language] = cacheName.slice(PREFIX.length).split(".").slice(1);
+  const page = path.slice(ROOT.length).replace(/^[a-z]{2}(\/|$)/, "");
+  for (const address of [ROOT + page, `${ROOT}${language}/${page}`]) if (await kept(address)) return address;
+  return null;
+}
+
+async function answerForPage(request, path, search) {
+  const found = await kept(path);
+  if (found) return found;
+  if (await kept(`${path}/`)) return Response.redirect(`${path}/${search}`);
+  try {
+    return await fetch(request);
+  } catch (error) {
+    const other = await inKeptLanguage(path);
+    if (!other) throw error;
+    return Response.redirect(other + search);
+  }
+}
+
+async function answerForFile({ request, clientId }, path) {
+  const client = clientId && await clients.get(clientId);
+  const isForPageOfHost = client?.type === "window" && !await kept(client.url);
+  if (isForPageOfHost) return fetch(request).catch(async () => await kept(path) ?? Response.error());
+  return await kept(path) ?? fetch(request);
 }
 
 addEventListener("install", (event) => event.waitUntil(requireWholeCopy()));
 addEventListener("activate", (event) => event.waitUntil(replaceOtherBuilds()));
 addEventListener("message", ({ data }) => { if (data === "take over") skipWaiting(); });
 addEventListener("fetch", (event) => {
-  const { origin, pathname, searchParams } = new URL(event.request.url);
-  const ours = ["GET", "HEAD"].includes(event.request.method) && (origin + pathname).startsWith(ROOT);
-  if (ours && !searchParams.has("for-offline-copy")) event.respondWith(answer(event.request, origin + pathname));
+  const { origin, pathname, search, searchParams } = new URL(event.request.url), path = origin + pathname;
+  const ours = ["GET", "HEAD"].includes(event.request.method) && path.startsWith(ROOT);
+  if (!ours || searchParams.has("for-offline-copy")) return;
+  event.respondWith(event.request.mode === "navigate" ? answerForPage(event.request, path, search) : answerForFile(event, path));
 });

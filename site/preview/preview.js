@@ -103,6 +103,8 @@
     }
   }
 
+  ConsensusLab.isBuiltOnDemand = true; // "Keep offline" has to wait for a complete build.
+
   // A page from the offline copy does not have this script, so reloading always gets the newest version.
   followEdits();
   awaitFigures();

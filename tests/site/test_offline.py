@@ -1,8 +1,11 @@
 """The offline copy, on a small site with the real scripts, and on the whole course."""
 
+import json
+import re
 import shutil
 import sys
 import threading
+import zipfile
 from contextlib import contextmanager
 from functools import partial
 from http.server import SimpleHTTPRequestHandler
@@ -15,6 +18,7 @@ from selenium.webdriver.common.by import By
 from consensus_lab.site.publishing.local import TYPES
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.sources import SOURCES
+from tests.conftest import REPO
 from tests.patience import PATIENCE
 from tests.site.conftest import drain, look
 from tests.site.player import Player
@@ -75,15 +79,17 @@ def serving(folder, port=0):
             thread.join()
 
 
-def publish(folder, version):
+def publish(folder, version, scripts_from=SOURCES / "pages"):
     shutil.rmtree(folder, ignore_errors=True)
     (folder / "player").mkdir(parents=True)
     for name in (*SCRIPTS, "service-worker.js"):
-        shutil.copy(SOURCES / "pages" / name, folder / name)
-    scripts = "".join(f'<script src="{name}"></script>' for name in (*SCRIPTS, "version.js"))
-    for page in ("index", "chapter"):
-        text = f'<!doctype html><meta charset="utf-8"><title>{page} {version}</title><p data-keep-offline></p>{scripts}'
-        (folder / f"{page}.html").write_text(text)
+        (folder / name).write_bytes((scripts_from / name).read_bytes())
+    (folder / "zh").mkdir()
+    for language, home, root in (("en", "", ""), ("zh", "zh/", "../")):
+        scripts = "".join(f'<script src="{root}{name}"></script>' for name in (*SCRIPTS, "version.js"))
+        for page in ("index", "chapter"):
+            head = f'<!doctype html><html lang="{language}"><meta charset="utf-8"><title>{home}{page} {version}</title>'
+            (folder / f"{home}{page}.html").write_text(f"{head}<p data-keep-offline></p>{scripts}")
     (folder / "version.js").write_text(f"document.title += ' {version}'")
     (folder / f"only in {version}.txt").write_text(version)
     list_files(folder)
@@ -106,10 +112,18 @@ class Reader:
         place = "document.querySelector('[data-keep-offline]')"
         return self.until(f"{list(wanted)}.includes({place}.dataset.keepOffline) && {place}.textContent", **patience)
 
-    def keep(self):
-        self.state("none", "begun")
+    def ask_for_size(self):
+        self.state("none", "begun", "other")
         self.click("[data-keep-offline] button")
-        return self.state("none", "begun", "kept", patience=5 * PATIENCE)
+        return self.state("offered")
+
+    def download(self):
+        self.click("[data-keep-offline] button")
+        return self.state("none", "begun", "other", "kept", patience=5 * PATIENCE)
+
+    def keep(self):
+        self.ask_for_size()
+        return self.download()
 
     def click(self, selector):
         button = self.browser.find_element(By.CSS_SELECTOR, selector)
@@ -131,7 +145,7 @@ def reader(chromium):
     drain(chromium)
 
 
-def test_after_one_click_pages_open_that_were_never_visited(reader, tmp_path):
+def test_pages_open_that_were_never_visited(reader, tmp_path):
     publish(tmp_path / "course", "one")
     with serving(tmp_path) as server:
         reader.open(server, "course/index.html")
@@ -143,6 +157,74 @@ def test_after_one_click_pages_open_that_were_never_visited(reader, tmp_path):
     reader.click("button")
     reader.state("none")
     assert reader.fetch("only in one.txt") is None
+
+
+def test_a_copy_has_the_readers_languages_and_states_its_size_first(reader, tmp_path):
+    publish(tmp_path, "one")
+    (tmp_path / "figure.txt").write_bytes(bytes(1_500_000))
+    (tmp_path / "zh/figure.txt").write_bytes(bytes(2_500_000))
+    list_files(tmp_path)
+    with serving(tmp_path) as server:
+        reader.open(server, "zh/")
+        assert "Download 3 MB" in reader.ask_for_size()
+        assert reader.browser.execute_script("return caches.keys()") == []
+        assert "works offline" in reader.download()
+    assert reader.open(server, "zh") == "zh/index one one"
+    assert reader.fetch("../figure.txt") is None
+    assert reader.open(server, "chapter.html") == "zh/chapter one one", "it leads to the language that is there"
+
+    with serving(tmp_path, server.server_address[1]):
+        reader.open(server, "")
+        assert "Download 2 MB" in reader.ask_for_size()
+        assert "works offline" in reader.download()
+    assert [reader.open(server, page) for page in ("", "zh/")] == ["index one one", "zh/index one one"]
+    assert len(reader.until("caches.keys()")) == 1
+
+
+def test_a_page_in_another_language_gets_no_file_of_an_old_copy(reader, tmp_path):
+    publish(tmp_path, "one")
+    with serving(tmp_path) as server:
+        reader.open(server, "")
+        reader.keep()
+        publish(tmp_path, "two")
+        assert reader.open(server, "zh/") == "zh/index two two"
+        reader.state("newer")
+    reader.open(server, "")
+    reader.until(
+        "navigator.serviceWorker.getRegistration().then(found => found.waiting?.postMessage('take over') ?? 1)"
+    )
+    reader.until("document.title === 'index two two'")
+    assert reader.fetch("zh/index.html") is None, "an update adds no language"
+
+
+def test_a_copy_that_an_earlier_release_has_made_goes_on_with_all_languages(reader, tmp_path):
+    with zipfile.ZipFile(REPO / "tests/released/0.12.0/offline_scripts.zip") as released:
+        publish(tmp_path, "one", scripts_from=zipfile.Path(released))
+    with serving(tmp_path) as server:
+        reader.open(server, "")
+        reader.state("none")
+        assert "works offline" in reader.download()
+        for version in ("two", "three"):  # The old scripts make the first update, and today's the second.
+            publish(tmp_path, version)
+            reader.open(server, "")
+            reader.state("newer")
+            reader.click(".new-build button")
+            reader.until(f"document.title === 'index {version} {version}'")
+            reader.state("kept")
+    assert reader.open(server, "zh/chapter.html") == "zh/chapter three three"
+
+
+def test_no_chinese_page_needs_a_file_that_only_the_english_copy_has(site):
+    languages = json.loads((site / "offline.json").read_bytes())["languages"]
+    assert {"index.html", "work/00_ping.js"} <= set(languages["en"])
+    assert {"zh/index.html", "laboratory/grader-zh.tgz"} <= set(languages["zh"])
+    needed = set()
+    for name in languages["zh"]:
+        if name.endswith((".html", ".js")) and not name.startswith(("zh/assets/", "zh/search/")):
+            needed.update(re.findall(rb"""["'(]\.\./([\w./-]+)""", (site / name).read_bytes()))
+    english_only = {name.encode() for name in languages["en"] if not name.endswith(".html")}
+    assert b"figures/board.css" in needed
+    assert needed & english_only == set()
 
 
 def test_a_new_build_replaces_the_old_one_whole_and_leaves_another_course_alone(reader, tmp_path):
@@ -222,9 +304,10 @@ def gone_offline(reader, web_server, address, extent):
     command = reader.browser.execute_cdp_cmd
     try:
         command("Network.disable", {})  # it would log and copy each file
-        reader.browser.get(address + "index.html")
+        reader.browser.get(address + "zh/index.html")
         reader.browser.execute_script(FEWER_FILES, extent == "all")
-        assert "works offline" in reader.keep()
+        reader.keep()
+        reader.state("kept")
         command("Network.enable", {})
         command("Network.clearBrowserCache", {})
         web_server.is_gone = True
@@ -240,10 +323,10 @@ def gone_offline(reader, web_server, address, extent):
 @pytest.mark.soak(in_ci=["some"], covering="the files that this visit uses; see FEWER_FILES")
 @pytest.mark.parametrize("extent", ["some", "all"])
 def test_the_whole_course_works_without_its_server(reader, address, gone_offline):
-    assert reader.fetch("sitemap.xml") is None, "it is not in the copy"
+    assert reader.fetch("../index.html") is None, "it is not in the Chinese copy"
     reader.browser.get(address + "zh/distribution.html")
     Player(reader.browser, "partition-consistent", "board")
-    student = Student(reader.browser, address)
+    student = Student(reader.browser, f"{address}zh/")
     student.visit()
     student.paste(answered(RIGHT))
-    assert "Passed" in student.run()
+    assert "✓" in student.run()

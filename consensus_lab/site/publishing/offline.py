@@ -4,8 +4,11 @@ from __future__ import annotations
 
 import gzip
 import json
+from collections.abc import Collection
 from pathlib import Path
 
+from consensus_lab.language.catalogue import ENGLISH
+from consensus_lab.site.edition import CHINESE
 from consensus_lab.site.fetching.archives import checksum
 
 LIST = "offline.json"
@@ -13,6 +16,8 @@ FORMAT = 1
 """An older build's script reads this list when it updates itself, so a new format would need a file of its own."""
 NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf", LIST)
 """The files that the offline copy leaves out. No page loads them, and hosts may hide, convert or refuse them."""
+ICON = "assets/favicon.svg"
+"""A translation has its own copy of this file, but its pages use the English one."""
 
 
 def list_files(site: Path) -> None:
@@ -22,8 +27,17 @@ def list_files(site: Path) -> None:
         is_left_out = any(path.match(pattern) for pattern in NOT_FOR_READERS)
         if path.is_file() and not is_left_out:
             files[path.relative_to(site).as_posix()] = _entry(path)
-    listing = {"format": FORMAT, "build": checksum([json.dumps(files).encode()]), "files": files}
+    build = checksum([json.dumps(files).encode()])
+    listing = {"format": FORMAT, "build": build, "files": files, "languages": _files_by_language(files)}
     (site / LIST).write_text(json.dumps(listing, separators=(",", ":")), encoding="utf-8")
+
+
+def _files_by_language(files: Collection[str]) -> dict[str, list[str]]:
+    """Return the files that only the readers of one language need. All others are shared."""
+    sentences_for_python = (f"laboratory/simulator-{CHINESE}.tgz", f"laboratory/grader-{CHINESE}.tgz")
+    chinese = [name for name in files if name.startswith(f"{CHINESE}/") or name in sentences_for_python]
+    english = [name for name in files if f"{CHINESE}/{name}" in files and name != ICON]
+    return {ENGLISH: english, CHINESE: chinese}
 
 
 def _entry(path: Path) -> list[str | int]:

@@ -1,4 +1,6 @@
-// Copies all files of a build into the browser's cache, from which ../service-worker.js serves them.
+// Copies the files of a build that the reader's languages need into the browser's cache, from which ../service-worker.js
+// serves them. A copy is named after its build and its languages, as in "3f2a.zh", and after its build alone if it has all
+// languages. So adding a language is just another update, which takes over the files that are there already.
 //
 // The page downloads them, and not the worker, because browsers end a worker after a few minutes, which is too short on a
 // slow network. A download that was interrupted goes on where it stopped. The list of files is stored last, so a copy
@@ -14,6 +16,9 @@
   const names = async () => (await caches.keys()).filter((name) => name.startsWith(PREFIX));
   const address = (file) => ROOT + file.split("/").map(encodeURIComponent).join("/");
   const buildOf = (worker) => worker && new URL(worker.scriptURL).searchParams.get("build");
+  const languagesIn = (copy) => copy.split(".").slice(1);
+  const hasThisLanguage = (copy) => !languagesIn(copy).length || languagesIn(copy).includes(document.documentElement.lang);
+  const isOfBuild = (copy, other) => copy.split(".")[0] === other.split(".")[0];
   const changed = () => Object.assign(new Error("another build is being published"), { name: "BuildChanged" });
 
   async function registration() {
@@ -31,6 +36,23 @@
   const published = async () => (await fromHost(LIST, Date.now())).json();
   const listOf = async (build) => (await caches.match(address(LIST), { cacheName: PREFIX + build }))?.json();
 
+  // The list of the next copy, which has the languages of all copies so far, whole or not. `adding` adds this page's.
+  async function wanted(adding) {
+    const { build, files, languages = {} } = await published();
+    const copies = (await names()).map((name) => languagesIn(name.slice(PREFIX.length)));
+    if (adding) copies.push([document.documentElement.lang]);
+    const all = Object.keys(languages), kept = all.filter((code) => copies.some((own) => !own.length || own.includes(code)));
+    if (!kept.length || kept.length === all.length) return { build, files };
+    for (const code of all) if (!kept.includes(code)) for (const file of languages[code]) delete files[file];
+    return { build: [build, ...kept].join("."), files };
+  }
+
+  // The bytes that `keep` would download for this page's language.
+  async function size() {
+    const { files } = await wanted(true), older = await listOf(buildOf((await registration())?.active));
+    return Object.entries(files).reduce((sum, [file, [checksum, bytes]]) => sum + (older?.files[file]?.[0] === checksum ? 0 : bytes), 0);
+  }
+
   // If a host sends a .tgz with "Content-Encoding: gzip", the browser unpacks it. So the list also has the checksum of
   // that form, and worker.js reads either.
   async function download(file, checksum, unpacked = checksum) {
@@ -45,21 +67,22 @@
   async function fill(list, older, tell) {
     const cache = await caches.open(PREFIX + list.build);
     const left = Object.entries(list.files);
-    const total = left.reduce((sum, [, [, size]]) => sum + size, 0);
+    const isNew = (file) => older?.files[file]?.[0] !== list.files[file][0];
+    const total = left.reduce((sum, [file, [, size]]) => sum + (isNew(file) ? size : 0), 0);
     let done = 0;
     async function work() {
       while (left.length) {
         const [file, [checksum, size, unpacked]] = left.pop();
         if (!await cache.match(address(file))) {
-          const same = older?.files[file]?.[0] === checksum && await caches.match(address(file), { cacheName: PREFIX + older.build });
+          const same = !isNew(file) && await caches.match(address(file), { cacheName: PREFIX + older.build });
           await cache.put(address(file), same || await download(file, checksum, unpacked));
         }
-        tell(done += size, total);
+        if (isNew(file)) tell(done += size, total);
       }
     }
     const ends = await Promise.allSettled(Array.from({ length: AT_ONCE }, () => work().catch((error) => { left.length = 0; throw error; })));
     for (const end of ends) if (end.status === "rejected") throw end.reason;
-    if ((await published()).build !== list.build) throw changed();
+    if (!isOfBuild((await published()).build, list.build)) throw changed();
     await cache.put(address(LIST), new Response(JSON.stringify(list)));
   }
 
@@ -76,12 +99,13 @@
 
   // Makes the copy, or brings it up to date. Tabs take turns. If this page is from the copy and the site has a build
   // that is not saved yet, `outdated` is called at once, because a visit may be over before thousands of files are copied.
-  function keep(tell, outdated) {
+  function keep(adding, tell, outdated) {
     return navigator.locks.request(PREFIX, async () => {
-      const list = await published();
+      if (!adding && !(await names()).length) return; // another tab has removed it meanwhile
+      const list = await wanted(adding);
       const active = buildOf((await registration())?.active);
       const isSaved = await listOf(list.build), shown = buildOf(navigator.serviceWorker.controller);
-      if (!isSaved && shown && shown !== list.build) outdated();
+      if (!isSaved && shown && !isOfBuild(shown, list.build) && hasThisLanguage(shown)) outdated();
       try {
         if (!isSaved) await fill(list, await listOf(active), tell);
       } catch (error) { // a part of a copy must not take the room that the student's work needs
@@ -89,15 +113,19 @@
         throw error;
       }
       const made = await navigator.serviceWorker.register(`${ROOT}service-worker.js?build=${list.build}`);
-      await installed(made.installing || made.waiting || made.active, !active);
+      const worker = made.installing || made.waiting || made.active;
+      await installed(worker, !active);
+      if (!active || active === list.build || !isOfBuild(active, list.build)) return;
+      worker.postMessage("take over"); // only a language was added, which disturbs no open page
+      await installed(worker, true);
     });
   }
 
-  // "none", "begun", "kept", or "newer" if a later build waits.
+  // "none", "begun", "kept", "newer" if a later build waits, or "other" if only another language is kept.
   async function state() {
     const found = await registration();
     if (found?.active && found.waiting && buildOf(found.waiting) !== buildOf(found.active)) return "newer";
-    if (await listOf(buildOf(found?.active))) return "kept";
+    if (await listOf(buildOf(found?.active))) return hasThisLanguage(buildOf(found.active)) ? "kept" : "other";
     return (await names()).length ? "begun" : "none";
   }
 
@@ -110,5 +138,7 @@
 
   async function useNewer() { (await registration())?.waiting?.postMessage("take over"); }
 
-  lab.offlineCopy = { keep, state, remove, useNewer };
+  const serveOneBuild = (worker, other) => isOfBuild(buildOf(worker), buildOf(other));
+
+  lab.offlineCopy = { size, keep, state, serveOneBuild, remove, useNewer };
 })(window.ConsensusLab = window.ConsensusLab || {});

@@ -9,7 +9,8 @@
   let shown = -1, outdated = false;
 
   function show(state, sentence, label, action) {
-    for (const { place, status, button, bar } of places) {
+    for (const { place, status, button, cancel, bar } of places) {
+      cancel.hidden = state !== "offered";
       place.dataset.keepOffline = state;
       status.textContent = sentence;
       bar.hidden = state !== "saving";
@@ -20,8 +21,8 @@
 
   async function showState(problem = "") {
     const state = await copy.state().catch(() => "none");
-    if (state === "none" || state === "begun") return show(state, problem, lab.tr("Keep offline"), begin);
-    show(state, problem || lab.tr("The whole course works offline in this browser."), lab.tr("Remove the offline copy"), () => copy.remove().then(() => showState()));
+    if (["none", "begun", "other"].includes(state)) return show(state, problem, lab.tr("Keep offline"), offer);
+    show(state, problem || lab.tr("The whole course works offline in this browser, in this language."), lab.tr("Remove the offline copy"), () => copy.remove().then(() => showState()));
     if (state === "newer") announce(lab.tr("A new version of the course is ready. Your work on the lessons will be kept."),
       element("button", { type: "button", textContent: lab.tr("Load it"), onclick: copy.useNewer }));
   }
@@ -60,13 +61,27 @@
   async function keep(asked) {
     let problem = "";
     try {
-      await copy.keep(progress, sayOutdated);
+      await copy.keep(asked, progress, sayOutdated);
     } catch (error) {
       if (outdated) sayOutdated(reason(error));
       if (asked || error.name !== "TypeError") problem = reason(error);
     }
     shown = -1;
-    await showState(problem);
+    const isAsking = ["measuring", "offered"].includes(places[0]?.place.dataset.keepOffline); // an update must not withdraw the offer
+    if (!isAsking) await showState(problem);
+  }
+
+  // Nothing is downloaded before the reader has seen the size.
+  async function offer() {
+    const building = lab.tr("Your computer is building the whole site first, which takes a few minutes. You will then see the size.");
+    show("measuring", lab.isBuiltOnDemand ? building : lab.tr("One moment …"), lab.tr("Keep offline"), null);
+    try {
+      if (!navigator.serviceWorker) throw new DOMException("", "NotSupportedError");
+      const size = Math.ceil(await copy.size() / 1e6);
+      show("offered", lab.tr("This saves the whole course in this language."), lab.tr("Download {size} MB", { size }), begin);
+    } catch (error) {
+      await showState(error.name === "TypeError" ? lab.tr("The site cannot be reached. Check the connection, and try again.") : reason(error));
+    }
   }
 
   function begin() {
@@ -80,13 +95,14 @@
     foot.dataset.keepOffline = "";
     document.querySelector(".md-footer-meta__inner")?.append(foot);
     for (const place of document.querySelectorAll("[data-keep-offline]")) {
-      const parts = { button: element("button", { type: "button" }), status: element("span"), bar: element("progress") };
+      const cancel = element("button", { type: "button", textContent: lab.tr("Not now"), onclick: () => { parts.button.focus(); showState(); } });
+      const parts = { button: element("button", { type: "button" }), cancel, status: element("span"), bar: element("progress") };
       parts.status.setAttribute("role", "status");
       parts.bar.setAttribute("aria-label", lab.tr("Keep offline"));
       place.replaceChildren(...Object.values(parts));
       places.push({ place, ...parts });
     }
-    show("", "", lab.tr("Keep offline"), begin);
+    show("", "", lab.tr("Keep offline"), offer);
     await showState();
     addEventListener("online", refresh);
     await refresh();
@@ -98,10 +114,10 @@
 
   // When another build takes over, every open page loads again, so that none runs its old scripts on new files.
   function followBuild(workers) {
-    let served = workers?.controller?.scriptURL;
+    let served = workers?.controller;
     workers?.addEventListener("controllerchange", () => {
-      if (served && workers.controller && served !== workers.controller.scriptURL) location.reload();
-      served = workers.controller?.scriptURL;
+      if (served && workers.controller && !copy.serveOneBuild(served, workers.controller)) location.reload();
+      served = workers.controller;
     });
   }
 
