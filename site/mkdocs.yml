@@ -28,6 +28,10 @@ extra:
   alternate: # from the folder of this language to each
     - {name: English, link: "", lang: en}
     - {name: 中文, link: zh/, lang: zh}
+  not_found: # the words of theme/404.html
+    title: There is no such page
+    reason: Its address is mistyped, or the page has been renamed.
+    link: Go to the first page of the course
   bundles: # Each of these files is made by joining others, in this order. See consensus_lab/site/bundles.py.
     player/page.bundle.css: # for every page
       - player/look.css

@@ -185,6 +185,8 @@ def generate(program: str, *arguments: str) -> None:
 def finish(built: Path, contents: Contents, say: Callable[[str], object], *, book: bool = False) -> list[str]:
     """Add Python, the editor, the fonts and the list for offline copies. Return a sentence for each missing part."""
     unindent_menus(built)
+    if not contents.addresses.site:
+        _correct_pages_for_wrong_addresses(built)
     say("Adding Python for the browser")
     all_lessons = (*lessons(), *own_lessons(contents.lessons))
     # Each of these is None on success, or a sentence on what could not be fetched.
@@ -203,6 +205,13 @@ def unindent_menus(site: Path) -> None:
         before, article, rest = page.read_bytes().partition(b"<article")
         if article:  # The text itself stays as it is, because white space matters in its listings.
             page.write_bytes(re.sub(rb"\n\s+", b"\n", before) + article + rest)
+
+
+def _correct_pages_for_wrong_addresses(site: Path) -> None:
+    """Without the site's address, mkdocs links the 404 page of a translation as if it were at the top of its host."""
+    for page in site.glob("*/404.html"):
+        folder = page.parent.name.encode()
+        page.write_bytes(re.sub(rb'\b((?:href|src)="/)(?!/)', rb"\g<1>" + folder + b"/", page.read_bytes()))
 
 
 def require_tools(sources: Path) -> None:

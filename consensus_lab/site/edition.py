@@ -324,6 +324,7 @@ def configured(config: dict[str, Any], code: str) -> dict[str, Any]:
     config["extra_javascript"] = [WORDS, *(f"../{file}" for file in config["extra_javascript"])]
     config["extra"]["scope"] = ".."  # so that all languages share the choice of light or dark
     config["extra"]["polyfills"] = [f"../{file}" for file in config["extra"]["polyfills"]]
+    config["extra"]["not_found"] = {name: tr(words) for name, words in config["extra"]["not_found"].items()}
     # These are the links of the menu that switches between the languages.
     for entry in config["extra"]["alternate"]:
         entry["link"] = "" if entry["lang"] == code else f"../{entry['link']}"

@@ -21,6 +21,7 @@ def of_site() -> Iterator[Sentence]:
     config = yaml.safe_load((SITE / "mkdocs.yml").read_text(encoding="utf-8"))
     yield Sentence(config["site_description"], "mkdocs.yml")
     yield from (Sentence(palette["toggle"]["name"], "mkdocs.yml") for palette in config["theme"]["palette"])
+    yield from (Sentence(words, "mkdocs.yml") for words in config["extra"]["not_found"].values())
     yield from (Sentence(name, "in the menu") for name in _menu(config["nav"]))
     for headings in (contrast.HEADINGS, costs.HEADINGS, statechart.HEADINGS):
         yield from (Sentence(heading, "the head of a table") for heading in headings)

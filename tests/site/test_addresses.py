@@ -11,11 +11,13 @@ from urllib.parse import urljoin
 from xml.etree import ElementTree
 
 import pytest
+from selenium.webdriver.common.by import By
 
 from consensus_lab.site.build import Addresses
 from consensus_lab.site.sources import LONGEST, BuildFailed, described
 from tests.conftest import REPO
-from tests.site.conftest import PUBLISHED
+from tests.site.conftest import PUBLISHED, drain
+from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
@@ -98,6 +100,14 @@ def test_the_page_for_a_wrong_address_works_at_any_depth(site, address):
     links = Head(site / "404.html").links
     assert any(link.endswith(".css") for link in links)
     assert [link for link in links if fetch(urljoin(lost, link))[0] != 200] == []
+
+
+def test_a_wrong_address_among_the_chinese_pages_is_explained_in_chinese(chromium, address):
+    chromium.get(f"{address}zh/old/two.html")
+    until(lambda: chromium.current_url == f"{address}zh/404.html")
+    until(lambda: "没有这个页面" in chromium.find_element(By.TAG_NAME, "h1").text)
+    assert chromium.find_element(By.CSS_SELECTOR, "article p a").get_property("href") == f"{address}zh/index.html"
+    drain(chromium)  # The console has complained of the missing page.
 
 
 def sources(folder: Path) -> dict[str, str]:

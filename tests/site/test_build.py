@@ -126,7 +126,7 @@ def test_a_word_of_the_glossary_has_its_meaning_at_hand(site):
 def test_whoever_asks_for_a_page_that_is_none_is_told_where_to_begin(site):
     page = (site / "404.html").read_text("utf-8")
     assert "There is no such page" in page
-    assert re.search(r'<a href="[^"]*index.html">the first one</a>', page)
+    assert re.search(r'<a href="[^"]*index.html">Go to the first page', page)
 
 
 def test_no_page_is_empty_and_none_keeps_a_marker(site):

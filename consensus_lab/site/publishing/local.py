@@ -148,7 +148,8 @@ class Application:
             found = self._preview.page(language, name)
             if found is None:
                 status = HTTPStatus.NOT_FOUND
-                html = self._preview.not_found(self._root)
+                home = self._root if language == ENGLISH else f"{self._root}{language}/"
+                html = self._preview.not_found(language, home)
             else:
                 html, version = found
         except BuildFailed as error:

@@ -11,7 +11,6 @@ from html import escape
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.cache.backlog import store_if_current, switch_to
 from consensus_lab.site.cache.inputs import Inputs, read_inputs
@@ -134,10 +133,10 @@ def _notice(html_class: str, sentence: str, html_id: str = "") -> Made:
     return Made(f'<div class="{html_class}"{id_attribute} data-search-exclude>{escape(sentence)}</div>')
 
 
-def not_found(contents: Contents, root: str) -> str:
+def not_found(contents: Contents, language: str, root: str) -> str:
     """Return the page for an address that leads nowhere."""
-    switch_to(ENGLISH)
-    return renderer_for(contents, ENGLISH).not_found(root)
+    switch_to(language)
+    return renderer_for(contents, language).not_found(root)
 
 
 # -- other files -------------------------------------------------------------------------------------------------------

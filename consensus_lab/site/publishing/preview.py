@@ -101,9 +101,13 @@ class Preview(AbstractContextManager["Preview"]):
 
         return self._with_crew(make)
 
-    def not_found(self, root: str) -> str:
-        """Return the page for an address that leads nowhere. `root` is the path of the home page's folder."""
-        return self._with_crew(lambda crew, inputs: crew.front.call(on_demand.not_found, self.contents, root))
+    def not_found(self, language: str, root: str) -> str:
+        """Return the page for an address that leads nowhere. `root` is the path of this language's folder."""
+
+        def make(crew: Crew, inputs: Inputs) -> str:
+            return crew.front.call(on_demand.not_found, self.contents, language, root)
+
+        return self._with_crew(make)
 
     def file(self, language: str, path: str) -> str | bytes | None:
         """Return a file of a figure, a lecture or a lesson, or None if there is no such file."""
