@@ -95,6 +95,7 @@ extra:
       - player/lesson/ancestry.js
       - player/lesson/files.js
       - player/lesson/handing-in.js
+      - player/lesson/merging.js
       - player/lesson/importing.js
       - player/lesson/versions.js
       - player/lesson/drawing.js

@@ -44,10 +44,14 @@
   function offerOpen(bench) {
     async function take(chosen) {
       const { files, hints, ancestors } = await bench.engine.grader.open(chosen), used = bench.files;
+      const exported = chosen.length === 1 ? await lab.lesson.importing.readExport(chosen[0]).catch(() => null) : null;
       // A copy of another lesson's file would hide later work on that lesson.
       for (const name of Object.keys(files)) if (!(name in bench.work.files) && files[name] === used[name]) delete files[name];
       bench.work.replace(files, "open");
-      bench.work.change((record) => { record.hints = { ...hints, ...record.hints }; record.ancestors = ancestors; });
+      bench.work.change((record) => {
+        lab.lesson.merging.takeProgress(record, exported?.lessons[bench.lesson.name] ?? { hints });
+        record.ancestors = ancestors;
+      });
       bench.tell(lab.tr("The file is open, and your previous code has been kept. Press Grade all to see its points."), bench.versionsButton());
       await addAbsent(bench, []);
     }

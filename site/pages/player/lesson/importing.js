@@ -4,6 +4,7 @@
   "use strict";
 
   const { make, dialog, keep, same } = lab.lesson;
+  const { takeProgress, takePastMarks } = lab.lesson.merging;
   const MOST_BYTES = 40e6; // more than a browser stores
 
   /** @param {any} record */
@@ -47,16 +48,6 @@
     return { files: record.files, marks, oncePassed, lastFailed, ancestors: record.ancestors };
   }
 
-  /** Takes what an export has besides its answers. @param {any} record @param {any} theirs */
-  function takeHistory(record, theirs) {
-    const isNew = (/** @type {any} */ version) => !record.earlier.some((/** @type {any} */ own) => same(own, version));
-    record.earlier = [...record.earlier, ...theirs.earlier.filter(isNew)].toSorted((one, other) => other.time - one.time);
-    record.hints = { ...theirs.hints, ...record.hints };
-    record.steps = { ...theirs.steps, ...record.steps };
-    record.worth = { ...theirs.worth, ...record.worth };
-    record.points ||= theirs.points;
-  }
-
   /** @param {any} lesson @param {any} record @param {any} merged @param {Record<string, string>} theirFiles */
   function takeMerged(lesson, record, { files, marks, hints, ancestors }, theirFiles) {
     if (!same(theirFiles, files)) keep(record, { files: theirFiles, why: "imported" });
@@ -64,7 +55,7 @@
       if (hasWriting(record)) keep(record, { files: record.files, why: "import" });
       record.files = files;
     }
-    record.hints = { ...hints, ...record.hints };
+    takeProgress(record, { hints }); // Only Python can read those in a zip.
     record.ancestors = ancestors;
     if (lesson.uses.length > 0) record.uses = lesson.uses;
     for (const { name, extra } of lesson.exercises) {
@@ -81,10 +72,9 @@
    * @param {any} lesson @param {any} theirs a record, or what Python has found in a zip @param {() => any} grader
    * @returns {Promise<string[]>}
    */
-  async function importLesson(lesson, theirs, grader) {
+  async function importAnswers(lesson, theirs, grader) {
     const work = lab.lesson.workOn(lesson);
     const isRecord = !theirs.folder;
-    work.change(); // This takes up what is stored.
     if (isRecord && !hasWriting(theirs)) return [];
     if (isRecord && !hasWriting(work.record)) {
       const { files, edition, known, marks, uses, ancestors } = theirs;
@@ -103,6 +93,21 @@
     }
   }
 
+  /** The same for all that was done in a lesson. @param {any} lesson @param {any} theirs @param {() => any} grader */
+  async function importLesson(lesson, theirs, grader) {
+    const work = lab.lesson.workOn(lesson);
+    work.change(); // This takes up what is stored.
+    const { files, marks } = structuredClone(work.record);
+    const notes = await importAnswers(lesson, theirs, grader);
+    work.change((/** @type {any} */ record) => {
+      takePastMarks(lesson, record, { files, marks });
+      if (theirs.folder) return;
+      takePastMarks(lesson, record, theirs);
+      takeProgress(record, theirs);
+    });
+    return notes;
+  }
+
   /** Promises the sentences that say what has happened. @param {File} file @param {() => any} grader */
   async function importFile(file, grader) {
     const isZip = /\.zip$/i.test(file.name);
@@ -117,9 +122,7 @@
         continue;
       }
       notes.push(...await importLesson(lesson, theirs, grader));
-      const work = lab.lesson.workOn(lesson);
-      if (!isZip) work.change((/** @type {any} */ record) => takeHistory(record, theirs));
-      if (work.trouble) unsaved.push(name);
+      if (lab.lesson.workOn(lesson).trouble) unsaved.push(name);
       if (isZip || hasWriting(theirs)) count += 1;
     }
     if (last && same(lab.course.lastWork(), {})) lab.course.noteWork(last);
@@ -155,5 +158,5 @@
     });
   }
 
-  lab.lesson.importing = { offerAtBench, offerWithPythonOf };
+  lab.lesson.importing = { readExport, importFile, offerAtBench, offerWithPythonOf };
 })(window.ConsensusLab);
