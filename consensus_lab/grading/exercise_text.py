@@ -20,6 +20,7 @@ from functools import lru_cache
 from itertools import chain, pairwise
 
 from consensus_lab.language.sentences import in_paragraphs
+from consensus_lab.scenarios import syntax_trees
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 """The syntax tree of a rule. It may be `async`, as the recipes for ZooKeeper are."""
@@ -219,9 +220,10 @@ def tokens_of(lines: list[str]) -> Iterator[tokenize.TokenInfo]:
 
 
 def syntax_error_in(source: str) -> SyntaxError | None:
-    """The first error that keeps Python from compiling a text. Looking for it runs none of the code."""
+    """The first error that keeps Python from compiling a text, or us from reading it. This runs none of the code."""
     try:
         with _ONE_AT_A_TIME, warnings.catch_warnings(action="ignore"):
+            parse(source)
             compile(_readable(source), "<exercise>", "exec", dont_inherit=True)
     except SyntaxError as error:
         return error
@@ -611,8 +613,8 @@ _ONE_AT_A_TIME = threading.RLock()
 
 
 def parse(source: str | bytes) -> ast.Module:
-    """Like `ast.parse`, but it also takes a text that carries stray bytes."""
-    return ast.parse(_readable(source) if isinstance(source, str) else source)
+    """Like `ast.parse`, but it takes a text that carries stray bytes, and refuses one that is nested too deeply."""
+    return syntax_trees.parse(_readable(source) if isinstance(source, str) else source)
 
 
 def parse_expression(source: str) -> ast.expr:
