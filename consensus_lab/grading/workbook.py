@@ -10,7 +10,6 @@ import codecs
 import hashlib
 import os
 import re
-import shutil
 import time
 import tomllib
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -551,12 +550,17 @@ class Workbook:
             backup = self.exercise  # There is nothing to back up.
         restored = source.shipped_bytes("exercise.py") if only is None else self._with_shipped([only])
         # The results are erased first, because a template that is blank again keeps its progress in another place.
+        progress = self.progress
         if only is None:
             self.remember(**self.blank)
         else:
             self.remember(passed=sorted(self.once_passed - {only.name}))
-        with writing(self.exercise):
-            write_whole(self.exercise, restored)
+        try:
+            with writing(self.exercise):
+                write_whole(self.exercise, restored)
+        except BadInput:
+            self.remember(**progress)  # The answers are still there.
+            raise
         return backup
 
     def add_absent(self) -> tuple[Exercise, ...]:
@@ -717,7 +721,7 @@ class Workbook:
         backup = self.unused_backup(path)
         with writing(self.backups):
             self.backups.mkdir(parents=True, exist_ok=True)
-            shutil.copyfile(path, backup)
+            write_whole(backup, path.read_bytes())
         return backup
 
     @property
