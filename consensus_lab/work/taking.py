@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace
 from pathlib import Path
@@ -132,7 +133,7 @@ def take_progress(ours: Workbook, theirs: Workbook) -> None:
         points=points,
         shortcomings=shortcomings,
         failed=our_failures | {name: versions[name] for name in failed},
-        hints=theirs.progress.get("hints", {}) | progress.get("hints", {}),
+        hints=dict(Counter(progress.get("hints", {})) | Counter(theirs.progress.get("hints", {}))),  # the larger counts
     )
     if ours.lesson.is_project and our_files[ANSWERS] == their_files[ANSWERS]:
         _take_place_in_project(ours, theirs)
