@@ -50,7 +50,6 @@ from consensus_lab.steps.preferences import Preferences
 from consensus_lab.steps.units import Unit, listed_units
 from consensus_lab.work.folders import Folders, notice_of_changes
 from consensus_lab.work.opening import (
-    all_workbooks,
     how_to_start,
     names_a_path,
     open_workbook,
@@ -625,42 +624,55 @@ def show_whole_solution(book: Workbook, anyway: bool) -> None:
     "learn pack --unit paxos,zab 'Ada Lovelace'",
     "learn pack two-phase-commit ada",
     "learn pack . 'Ada Lovelace'",
+    "learn pack --all --take week2/exercise.py 'Ada Lovelace'",
 )
 @click.argument("lesson", metavar="[LESSON]", default="")
 @click.argument("name", metavar="NAME", required=False)
 @click.option("--all", "every", is_flag=True, help="Pack your answers to all lessons.")
+@click.option(
+    "--take",
+    "taken",
+    multiple=True,
+    metavar="FILE",
+    help="Pack this file for its lesson, whatever other files you have for it. May be repeated.",
+)
 @assignment_options
-def pack_command(lesson: str, name: str | None, every: bool, whole_path: bool, units: tuple[str, ...]) -> None:
+def pack_command(
+    lesson: str, name: str | None, every: bool, taken: tuple[str, ...], whole_path: bool, units: tuple[str, ...]
+) -> None:
     """Pack your answers, together with your NAME, into a single file to hand in.
 
     LESSON is a lesson's name, a folder, or a file from the site. With --all you can leave it out, and the file gets
     your answers to all lessons. The same goes for --path and --unit, which also show the points that your teacher's
     grader will give for those units.
 
+    If another of your files has passed an exercise that the one to be packed doesn't pass, you are asked which to take.
+    Without a terminal, no pack is written then, and the exit code is 2. Use --take to answer beforehand.
+
     Teachers grade these files with "consensus-lab sweep submissions".
     """
-    from consensus_lab.cli.learn_pack import pack_all_lessons, pack_one_lesson, require_a_name
+    from consensus_lab.cli.learn_pack import Request, pack_course, pack_named, require_a_name
 
     assignment = assignment_from(whole_path, units)
-    if every or assignment:
-        source, student = ("", lesson) if name is None else (lesson, name)
-        if source and not os.path.exists(source):
-            raise BadInput(tr(NOT_A_SOURCE, path=source))
-        require_a_name(student)
-        with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
-            # Without a source, the pack itself says which files it has taken.
-            books_found = all_workbooks(source, tell) if source else all_workbooks("")
-            pack_all_lessons(books_found, student, source, assignment)
-        return
-    if name is None:
+    is_for_course = every or assignment is not None
+    if name is None and not is_for_course:
         raise click.UsageError("Give a LESSON and your NAME, or pack all lessons with: learn pack --all NAME")
-    require_a_name(name)
-    books = open_workbooks(lesson, tell)
-    if len(books) > 1:
-        pack_all_lessons({book.lesson.name: book for book in books}, name, lesson, assignment=None)
-        return
-    require_started(books[0])
-    pack_one_lesson(books[0], name, lesson)
+    source, student = ("", lesson) if name is None else (lesson, name)
+    if is_for_course and source and not os.path.exists(source):
+        raise BadInput(tr(NOT_A_SOURCE, path=source))
+    require_a_name(student)
+
+    options = ["--all"] if every else []
+    if whole_path:
+        options.append("--path")
+    for names in units:
+        options += ["--unit", names]
+    request = Request(student, source, taken, options)
+    with exit_on(GraderFailed, code=ExitCode.INCONCLUSIVE):
+        if is_for_course:
+            pack_course(request, assignment)
+        else:
+            pack_named(request)
 
 
 def require_started(book: Workbook) -> None:

@@ -1,24 +1,34 @@
-"""What ``consensus-lab learn pack`` does: it writes the file to hand in, and says what that file is worth."""
+"""What ``consensus-lab learn pack`` does: it chooses the files, packs them, and says what the pack is worth."""
 
 from __future__ import annotations
 
 import os
+import sys
 import tempfile
+import unicodedata
 import zlib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from dataclasses import dataclass
+from datetime import datetime
 from pathlib import Path
 
 import click
 
+from consensus_lab.cli import is_terminal
 from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
-from consensus_lab.cli.grade_report import indented, offer_absent_exercises, print_lines
+from consensus_lab.cli.grade_report import indented, offer_absent_exercises, print_lines, tell
+from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.exit_codes import ExitCode
+from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
 from consensus_lab.grading.projects.used_files import used_files
 from consensus_lab.grading.runner.stray_bytes import encoding_trouble
-from consensus_lab.grading.workbook import PRIVATE, Workbook, writing
+from consensus_lab.grading.workbook import PRIVATE, Workbook, relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.language.command_lines import shell_line
+from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.steps.units import units
@@ -28,13 +38,30 @@ from consensus_lab.work.ancestry import ancestor_with
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson
+from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson, place_of
 from consensus_lab.work.loading_check import check_by_loading
+from consensus_lab.work.opening import (
+    all_workbooks,
+    how_to_start,
+    names_a_path,
+    open_workbook,
+    open_workbooks,
+    workbook_of,
+)
 from consensus_lab.work.packs import ANSWERS, ancestors_of_a_copy, files_of, name_of_pack, pack, pack_lessons
 from consensus_lab.work.reader import opened
+from consensus_lab.work.rivals import (
+    Rivals,
+    Standing,
+    lost_work,
+    remember_choice,
+    results_now,
+    unsettled_rivals,
+    untested_answers,
+)
 from consensus_lab.work.taking import take_progress
 from consensus_lab.work.unit_progress import progress_lines
-from consensus_lab.work.written import is_untouched
+from consensus_lab.work.written import is_blank, is_untouched
 
 NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"
@@ -45,6 +72,29 @@ CANNOT_BE_PACKED = (
     "Your answers import {path}, but a pack can hold only plain Python files from the lesson's folder. Move that code "
     "into such a file beside exercise.py."
 )
+WHICH_FILE = "You have several files for {lesson}, and another one has passed an exercise that the first doesn't pass."
+ONLY_YOUR_OWN = "Hand in only your own work. Your choice is remembered until one of these files changes."
+ONE_COMMAND_EACH = "Run one command for each of these lessons. The last one writes the pack, with all your choices."
+NO_PACK = "No pack was written. Any earlier pack is outdated, so don't hand it in."
+
+
+@dataclass(frozen=True)
+class Request:
+    """What the user has typed."""
+
+    student: str
+    source: str  # the argument that names the work, or empty
+    taken: Sequence[str]  # the values of --take
+    options: Sequence[str]  # the words that say which lessons to pack and to grade
+
+    def command_taking(self, book: Workbook) -> str:
+        """The same command, with one more --take."""
+        words = ["learn", "pack", *self.options]
+        if self.source:
+            words.append(self.source)
+        for file in (*self.taken, book.exercise):
+            words += ["--take", str(file)]
+        return f"consensus-lab {shell_line([*words, self.student])}"
 
 
 def require_a_name(student: str) -> None:
@@ -58,12 +108,192 @@ def require_a_name(student: str) -> None:
         raise BadInput(tr(NOT_A_NAME, name=student))
 
 
-def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
+# -- which files are packed --------------------------------------------------------------------------------------------
+
+
+def pack_course(request: Request, assignment: Assignment | None) -> None:
+    """Pack all lessons in the request's source, or else all of the user's own. Raises BadInput."""
+    taken = _files_to_take(request)
+    if request.source:
+        books = _settled(request, {}, all_workbooks(request.source, tell, without=taken), taken)
+    else:
+        folders = Folders.of_user()
+        found = {lesson.name: workbook_of(lesson, folders=folders) for lesson in course()}
+        books = _settled(request, found, {}, taken)
+    _pack_all_lessons(books, request.student, request.source, assignment)
+
+
+def pack_named(request: Request) -> None:
+    """Pack the lesson that the request's source names, or all those in its path. Raises BadInput."""
+    source = request.source
+    taken = _files_to_take(request)
+    notices: list[str] = []
+    books = {book.lesson.name: book for book in open_workbooks(source, notices.append)}
+    for name in sorted(taken.keys() - books.keys()):
+        sentence = "{file} belongs to lesson {lesson}. To pack several lessons, use --all"
+        raise BadInput(tr(sentence, file=taken[name].exercise, lesson=name))
+
+    first = next(iter(books.values()))
+    # A lesson's name is also that of its usual folder, and leads elsewhere if that folder has no answers.
+    leads_elsewhere = source == first.lesson.name and not first.exercise.is_relative_to(source)
+    if names_a_path(source) and not leads_elsewhere:
+        settled = _settled(request, {}, books, taken)
+    else:
+        settled = _settled(request, books, {}, taken)
+    if settled == books:  # Otherwise they would name a file that is not packed.
+        for notice in notices:
+            tell(notice)
+
+    if len(settled) > 1:
+        _pack_all_lessons(settled, request.student, source, assignment=None)
+        return
+    (book,) = settled.values()
+    if not book.started:
+        raise BadInput(how_to_start(book.lesson))
+    _pack_one_lesson(book, request.student, source)
+
+
+def _files_to_take(request: Request) -> dict[str, Workbook]:
+    """The files of --take, by their lessons. Raises BadInput."""
+    books: dict[str, Workbook] = {}
+    for path in request.taken:
+        if not os.path.exists(path):
+            raise BadInput(tr("there is no file or folder {path}", path=path))
+        book = open_workbook(os.path.join(os.curdir, path), to_change=True)  # It is never a lesson's name.
+        earlier = books.setdefault(book.lesson.name, book)
+        if not earlier.exercise.samefile(book.exercise):
+            sentence = "--take names two files for lesson {lesson}, but a pack holds only one: {files}"
+            files = tr(", ").join([str(earlier.exercise), str(book.exercise)])
+            raise BadInput(tr(sentence, lesson=book.lesson.name, files=files))
+    return books
+
+
+def _settled(
+    request: Request, found: Mapping[str, Workbook], named: Mapping[str, Workbook], taken: Mapping[str, Workbook]
+) -> dict[str, Workbook]:
+    """The file to pack for each lesson. Only those that we have `found` ourselves can raise a question."""
+    folders = Folders.of_user()
+    for name in taken.keys() & found.keys():
+        remember_choice(taken[name], folders, [found[name]])
+    books = {name: folders.as_chosen(book) for name, book in found.items()} | dict(named) | dict(taken)
+
+    questions = {}
+    for name, book in books.items():
+        may_ask = name in found and name not in taken
+        rivals = unsettled_rivals(book, folders) if may_ask else None
+        if _has_doubtful_answers(book, folders, has_rivals=rivals is not None):
+            _grade_untested(book, folders)
+            rivals = rivals and unsettled_rivals(book, folders)
+        if rivals is not None:
+            questions[name] = rivals
+
+    if questions and not (is_terminal(sys.stdin) and is_terminal(sys.stdout)):
+        print_lines(*_refusal(request, books, questions, folders))
+        sys.exit(ExitCode.BAD_INPUT)
+    for name, rivals in questions.items():
+        answer = _ask(books[name], rivals, folders)
+        remember_choice(answer, folders, [found[name], books[name], *rivals.all])
+        books[name] = answer
+    return books
+
+
+def _has_doubtful_answers(book: Workbook, folders: Folders, *, has_rivals: bool) -> bool:
+    """Whether grading a file could spare the user a question or a warning, or show its true points in the question."""
+    if book.lesson.is_project or not book.started:  # A project may take minutes, so its stages stay untested.
+        return False
+    if has_rivals:
+        return bool(untested_answers(book))
+    lost = lost_work(book.lesson, results_now(book, folders), folders)
+    missed = {name for results in lost.values() for name in results}
+    return bool(missed) and not missed.isdisjoint(untested_answers(book))
+
+
+def _grade_untested(book: Workbook, folders: Folders) -> None:
+    """If that fails, the answers stay untested, and packing says what is wrong with the file."""
+    with suppress(BadInput, GraderFailed), ProgressLine(with_time=False) as line:
+        line.show(tr("Grading the untested answers in {file} …", file=book.exercise))
+        report = grade(book, assigned=untested_answers(book))
+        folders.remember_grading(book, report.own_work())
+
+
+# -- the question ------------------------------------------------------------------------------------------------------
+
+
+def _ask(book: Workbook, rivals: Rivals, folders: Folders) -> Workbook:
+    """There is no default answer. Raises click.Abort for Ctrl-C, and at the end of the input."""
+    choices = {str(number): each for number, each in enumerate([book, *rivals.offered], 1)}
+    print_lines(tr(WHICH_FILE, lesson=book.lesson.name))
+    for number, choice in choices.items():
+        click.echo(f"  {number}  {_file_of(choice)}")  # A path stays whole, so that it can be copied.
+        print_lines(*indented(_standing_lines(choice, folders), 5))
+    print_lines(*_further_lines(rivals), tr(ONLY_YOUR_OWN))
+    question = tr("Which file should be packed? Type a number from 1 to {last}", last=len(choices))
+    typed = ""
+    try:
+        while typed not in choices:
+            typed = unicodedata.normalize("NFKC", click.prompt(question)).strip()  # Chinese input has wide digits.
+    except click.Abort:
+        print_lines("", tr(NO_PACK))
+        raise
+    click.echo()
+    return choices[typed]
+
+
+def _refusal(
+    request: Request, books: Mapping[str, Workbook], questions: Mapping[str, Rivals], folders: Folders
+) -> Iterator[str]:
+    """What is printed in place of the questions if nobody can answer them."""
+    settled = {name: book for name, book in books.items() if name not in questions and not is_blank(book)}
+    if settled:
+        yield tr("These files would be packed:")
+        yield from indented(_origin_lines(settled, request.source))
+        yield ""
+    for name, rivals in questions.items():
+        yield tr(WHICH_FILE, lesson=name)
+        for choice in (books[name], *rivals.offered):
+            yield f"  {_file_of(choice)}"
+            yield from indented([*_standing_lines(choice, folders), request.command_taking(choice)], 4)
+        yield from _further_lines(rivals)
+        yield ""
+    yield tr(ONE_COMMAND_EACH) if len(questions) > 1 else tr("To choose a file, run the command below it.")
+    yield tr(ONLY_YOUR_OWN)
+    yield tr(NO_PACK)
+
+
+def _file_of(book: Workbook) -> str:
+    return one_line(str(relative_to_cwd(book.exercise))) if book.started else tr("no file")
+
+
+def _standing_lines(book: Workbook, folders: Folders) -> Iterator[str]:
+    if is_blank(book):
+        yield tr("It has no answers, so this lesson would be left out.")
+        return
+    standing = Standing.of(book, folders)
+    saved_at = datetime.fromtimestamp(book.exercise.stat().st_mtime).astimezone()
+    values = {"points": standing.points, "passed": len(standing.passed), "time": f"{saved_at:%Y-%m-%d %H:%M}"}
+    if book.lesson.is_project:
+        yield tr("points: {points:g}, stages passed: {passed}, saved: {time}", **values)
+    else:
+        yield tr("points: {points:g}, exercises passed: {passed}, saved: {time}", **values)
+    if standing.is_outdated:
+        yield tr("Some of its code has not been tested as it is now, so its points may differ.")
+
+
+def _further_lines(rivals: Rivals) -> Iterator[str]:
+    if rivals.further:
+        sentence = "Further such files: {count}, in {folder}. To pack one of them, add --take FILE."
+        yield tr(sentence, count=len(rivals.further), folder=place_of([book.exercise for book in rivals.further]))
+
+
+# -- packing -----------------------------------------------------------------------------------------------------------
+
+
+def _pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     """`source` is the argument that has named the work. Raises BadInput."""
     file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source, [book])
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
-        warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book, Folders.of_user())]
+        warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book, packed, Folders.of_user())]
         done = tr("; ").join(progress_lines({book.lesson.name: packed}))
     if is_untouched(book):
         click.echo(tr("{file} has been packed, but {source} has no answers yet.", file=file, source=book.exercise))
@@ -76,12 +306,12 @@ def pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     print_lines(*warnings, *offer_absent_exercises(book))
 
 
-def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None) -> None:
+def _pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None) -> None:
     """Pack every lesson that has answers, so that no choice of units can leave any out. Raises BadInput."""
-    written = {name: book for name, book in books.items() if not is_untouched(book)}
+    written = {name: book for name, book in books.items() if book.started and not is_untouched(book)}
     folders = Folders.of_user()
     if not written:
-        print_lines(*left_out_of_course({}, folders))
+        print_lines(*left_out_of_course({}, {}, folders))
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
     file = _write_pack(name_of_pack(student), _pack_of(written, student), source, written.values())
     with _extracted(file) as folder:
@@ -93,15 +323,15 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
                 folders.known.note_grading(book)
             _write_pack(file.name, _pack_of(packed, student), "", packed.values())
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
+        left_out = list(left_out_of_course(written, packed, folders))
         click.echo(tr("{file} has this work of yours:", file=file))
         print_lines(*indented(progress_lines(packed)))
-    origins = [tr("{name}: {title}", name=name, title=_origin_of(book, source)) for name, book in written.items()]
-    print_lines(tr("It was taken from these files:"), *indented(origins))
+    print_lines(tr("It was taken from these files:"), *indented(_origin_lines(written, source)))
     if not source:
         doubtful = [book for book in written.values() if folders.is_only_graded(book)]
         print_lines(*(tr(ONLY_GRADED, file=book.exercise) for book in doubtful))
     # A sentence that several lessons share comes once, after the last of them.
-    print_lines(*reversed(dict.fromkeys(reversed(warnings))), *left_out_of_course(written, folders))
+    print_lines(*reversed(dict.fromkeys(reversed(warnings))), *left_out)
     if assignment:
         lines = [line.replace(f"{folder}{os.sep}", "") for line in assignment_lines(assignment, reports, written)]
         print_lines("", *lines, "")
@@ -112,6 +342,10 @@ def pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, a
 
 def _pack_of(books: Mapping[str, Workbook], student: str) -> bytes:
     return pack_lessons({name: files_of(book) for name, book in books.items()}, student)
+
+
+def _origin_lines(books: Mapping[str, Workbook], source: str) -> list[str]:
+    return [tr("{name}: {title}", name=name, title=_origin_of(book, source)) for name, book in books.items()]
 
 
 def _origin_of(book: Workbook, source: str) -> str:

@@ -5,8 +5,9 @@ needs, or names the file that it leaves out. A file of the course that merely li
 nothing.**
 
 To keep this promise, every grading goes through `Folders.remember_grading`, which puts the file on the list in
-`work.known_files`. `work.search` picks one file for each lesson, and a pack names the rest: `answers_elsewhere` and
-`missing`. `work.course_files` tells the course's files from a student's.
+`work.known_files`. `work.search` picks one file for each lesson. If another has passed more, the learner chooses
+(`work.rivals`), and a pack names the rest (`work.left_out`). `work.course_files` tells the course's files from a
+student's.
 
 Only a reset changes a template, lessons/NAME/exercise.py. A step, `learn` and `learn start` take its answers into a
 copy, and any other command that would change it is refused.
@@ -46,7 +47,7 @@ SPARE_HOME = "consensus-lab"
 TAKEN_ALONG = "Your answers in {template} were taken along into {copy}. Go on in that copy."
 ALSO_IN = "This lesson is also in {folders}. To work there, run: consensus-lab learn steps FOLDER"
 MOST_NAMED = 3
-"""How many other files a notice names. A pack names them all."""
+"""How many other files a notice names. A pack names more."""
 
 
 class LessonInPlace(Lesson):
@@ -129,9 +130,20 @@ class Folders:
         chosen = self._chosen.get(lesson.name)
         if chosen is not None and os.path.isfile(chosen):
             return Workbook(lesson, self._after_move(chosen))
-        return self._search(lesson).best(to_write=to_write)
+        best = self.search(lesson).best(to_write=to_write)
+        if best is None or to_write:
+            return best
+        taken = self.as_chosen(best)
+        return taken if taken.started else best
 
-    def _search(self, lesson: Lesson) -> Search:
+    def as_chosen(self, book: Workbook) -> Workbook:
+        """This file, or the one that the learner has chosen to hand in instead, as long as that choice holds."""
+        choice = self.known.choice_among(book.lesson)
+        if choice is None or not choice.has_considered(book) or choice.taken == book.exercise.resolve():
+            return book
+        return Workbook(book.lesson, relative_to_cwd(choice.taken))
+
+    def search(self, lesson: Lesson) -> Search:
         return Search(lesson, self._usual_places(lesson), self.known)
 
     def files_of_lessons(self) -> list[str]:
@@ -143,7 +155,7 @@ class Folders:
         """The learner's copy of a lesson, to write in. It is created if necessary. Raises BadInput."""
         found = self.find(lesson)
         template = found if found and found.is_template else None
-        book = self._search(lesson).best(to_write=True, with_templates=False) if template else found
+        book = self.search(lesson).best(to_write=True, with_templates=False) if template else found
         if book is None:
             try:
                 book = start(lesson, self.usual_folder(lesson))
@@ -209,7 +221,7 @@ class Folders:
         if lesson.name in self._chosen:
             return ""
         in_use = book.exercise.resolve() if book else None
-        copies = self._search(lesson).other_folders(with_graded=book is None or is_blank(book))
+        copies = self.search(lesson).other_folders(with_graded=book is None or is_blank(book))
         others = [other for other in copies if other.exercise.resolve() != in_use]
         if not others:
             return self.notice_of_choice(book) if book else ""
@@ -222,7 +234,7 @@ class Folders:
 
     def answers_elsewhere(self, lesson: Lesson, book: Workbook | None) -> Iterator[tuple[Path, list[str]]]:
         """Yield each other file for a lesson with its answers that the workbook lacks or has changed."""
-        for other in self._search(lesson).written:
+        for other in self.search(lesson).written:
             if book is None or other.exercise.resolve() != book.exercise.resolve():
                 with suppress(BadInput):  # Whoever opens a file says why it cannot be read.
                     if names := answers_only_in(other, book):
@@ -230,16 +242,13 @@ class Folders:
 
     def is_only_graded(self, book: Workbook) -> bool:
         """Whether nothing but a grading tells us that this file may be the learner's."""
+        choice = self.known.choice_among(book.lesson)
+        if choice is not None and choice.taken == book.exercise.resolve():
+            return False
         own = self.find(book.lesson)
         if own is not None and own.exercise.resolve() == book.exercise.resolve():
             return False
         return not self.known.comes_from_own_copy(book)
-
-    def missing(self, lesson: Lesson) -> list[Path]:
-        """The listed files whose work is gone, unless another file has passed every exercise that they had passed."""
-        if not self.known.of_lesson(lesson):
-            return []
-        return self.known.missing(lesson, self._search(lesson).written)
 
     # -- places --------------------------------------------------------------------------------------------------------
 

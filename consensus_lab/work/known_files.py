@@ -3,20 +3,23 @@
 The list lets a command find work from any folder, and miss work that has been moved. **Grading is no claim of
 ownership,** because teachers and friends grade each other's files. So each entry says whether the learner has also
 worked in the file. Packs, the files of a sweep and our solutions go on no list.
+
+A teacher's list may have hundreds of files, so nothing here reads a file unless it is asked about that one.
 """
 
 from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, is_secret
-from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook
+from consensus_lab.grading.projects.used_files import own_modules
+from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_checksum
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.work.archives import ABOUT
 from consensus_lab.work.written import answered_in, is_blank
@@ -25,6 +28,8 @@ if TYPE_CHECKING:
     from consensus_lab.grading.reports import Report
 
 SETTING = "files"
+CHOICES = "pack_choices"
+"""The setting that has, for each lesson, the file that the learner has chosen to hand in among several."""
 FIELD_TYPES = {
     "lesson": str,
     "is_worked_in": bool,
@@ -55,14 +60,34 @@ class Entry:
         return cls(**{name: stored[name] for name, kind in FIELD_TYPES.items() if isinstance(stored.get(name), kind)})
 
 
+@dataclass(frozen=True)
+class Choice:
+    """Which of several files the learner wants to hand in. The paths are real paths."""
+
+    taken: Path
+    files: frozenset[Path]  # all that there were to choose from
+
+    def has_considered(self, book: Workbook) -> bool:
+        return book.exercise.resolve() in self.files
+
+
 class KnownFiles:
     def __init__(self, preferences: Preferences) -> None:
         self._preferences = preferences
+        self._entries: dict[Path, Entry] = {}
+        self._entries_read_from: object = self  # the value of the setting, which is replaced whenever it changes
 
     # -- reading -------------------------------------------------------------------------------------------------------
 
     @property
     def entries(self) -> dict[Path, Entry]:
+        setting = self._preferences.get(SETTING)
+        if setting is not self._entries_read_from:
+            self._entries = self._read_entries()
+            self._entries_read_from = setting
+        return self._entries
+
+    def _read_entries(self) -> dict[Path, Entry]:
         stored = {path: Entry.read(entry) for path, entry in self._table(SETTING).items() if isinstance(entry, dict)}
         return {Path(path): entry for path, entry in (self._of_earlier_releases() | stored).items() if _is_path(path)}
 
@@ -94,24 +119,47 @@ class KnownFiles:
         origins = {_origin_of(file) for file, entry in self.entries.items() if entry.is_worked_in}
         return book.exercise.name == "exercise.py" and str(book.progress.get(ORIGIN)) in origins
 
-    def missing(self, lesson: Lesson, books: Iterable[Workbook]) -> list[Path]:
-        """The files whose work is no longer there, unless one of these workbooks has passed all that they had."""
-        replacements = [self._results_of(book) for book in books if not is_blank(book)]
-        missed = self._missed(lesson)
-        return [file for file, lost in missed if not any(_covers(results, lost) for results in replacements)]
-
-    def _missed(self, lesson: Lesson) -> Iterator[tuple[Path, Results]]:
+    def lost(self, lesson: Lesson, books: Iterable[Workbook]) -> dict[Path, Results]:
+        """The results of each file that is gone, and those that one of these workbooks no longer has answers for."""
+        lost = {}
         for file, entry in self.of_lesson(lesson).items():
-            if not os.path.isfile(file):
-                if entry.has_had_work and not entry.moved_to:
-                    yield file, entry.results
-            elif lost := _lost_results(entry, Workbook(lesson, file)):
-                yield file, lost
+            if entry.has_had_work and not entry.moved_to and not os.path.isfile(file):
+                lost[file] = entry.results
+        for book in books:
+            if results := _lost_results(self.entry_of(book.exercise), book):
+                lost[book.exercise.resolve()] = results
+        return lost
 
-    def _results_of(self, book: Workbook) -> Results:
-        """The progress beside a file moves with it, and the list adds what only a partial grading has shown."""
-        results = {**self.entry_of(book.exercise).results, **_stored_results(book)}
-        return _only_answered(results, book)
+    def results_of(self, book: Workbook) -> Results:
+        """What a file earned when it was last graded. Its answers are not read, and may have changed since.
+
+        The progress beside a file moves with it. The list adds what a partial grading has shown, and has all the
+        results of a file that can store no progress.
+        """
+        has_progress = book.exercise.name == "exercise.py"
+        progress = book.progress if has_progress else {}
+        mentioned = {*progress.get("versions", ()), *progress.get("failed", ())}
+        listed = self.entry_of(book.exercise).results
+        only_listed = {name: has_passed for name, has_passed in listed.items() if name not in mentioned}
+        return only_listed | _results_in(progress)
+
+    # -- the choice among several files --------------------------------------------------------------------------------
+
+    def choice_among(self, lesson: Lesson) -> Choice | None:
+        """The learner's last answer to the question which file to hand in, unless one of the files has changed."""
+        match self._table(CHOICES).get(lesson.name):
+            case {"taken": str(taken), "checksums": dict(checksums)} if all(map(_is_path, [taken, *checksums])):
+                present = [Workbook(lesson, Path(file)) for file in checksums if os.path.isfile(file)]
+                is_unchanged = all(_checksum_of(book) == checksums[str(book.exercise)] for book in present)
+                if is_unchanged and os.path.isfile(taken):
+                    return Choice(Path(taken), frozenset(book.exercise for book in present))
+        return None
+
+    def note_choice(self, taken: Workbook, others: Iterable[Workbook]) -> None:
+        checksums = {str(book.exercise.resolve()): _checksum_of(book) for book in (taken, *others)}
+        choice = {"taken": str(taken.exercise.resolve()), "checksums": checksums}
+        self._preferences.remember(CHOICES, self._table(CHOICES) | {taken.lesson.name: choice})
+        self.note_grading(taken)  # A later pack must find it, even if it has never been graded.
 
     # -- writing -------------------------------------------------------------------------------------------------------
 
@@ -132,9 +180,10 @@ class KnownFiles:
         entry = self.entry_of(book.exercise)
         if report is not None:  # A file with another name than exercise.py has no stored progress.
             earned = {result.exercise: result.exercise in report.passed for result in report.results if result.earned}
-            entry = replace(entry, results={**entry.results, **_only_answered(earned, book)})
+            failed = {result.exercise for result in report.results if result.status == "fail"}
+            no_longer_passed = {name: False for name in failed if name in entry.results}
+            entry = replace(entry, results={**entry.results, **_only_answered(no_longer_passed | earned, book)})
         self._update(book, entry)
-        self._forget_what_is_replaced(book)
 
     def note_reset(self, book: Workbook, answers_before: int) -> None:
         """The learner has given up some answers, so they are not missing."""
@@ -157,17 +206,6 @@ class KnownFiles:
         results = {**entry.results, **_only_answered(_stored_results(book), book)}
         self._store(book.exercise, replace(entry, lesson=book.lesson.name, has_had_work=has_had_work, results=results))
 
-    def _forget_what_is_replaced(self, book: Workbook) -> None:
-        """Once this file has passed all that a missing one had, a later edit must not make us miss that one again."""
-        if is_blank(book):
-            return
-        results = self._results_of(book)
-        for file, lost in list(self._missed(book.lesson)):
-            if _covers(results, lost):
-                entry = self.entry_of(file)
-                remaining = {name: has_passed for name, has_passed in entry.results.items() if name not in lost}
-                self._store(file, replace(entry, has_had_work=os.path.isfile(file), results=remaining))
-
     def _store(self, file: Path, entry: Entry) -> None:
         self._preferences.remember(SETTING, self._table(SETTING) | {os.path.realpath(file): asdict(entry)})
 
@@ -179,6 +217,14 @@ def _is_path(value: object) -> bool:
 def _origin_of(file: Path) -> str:
     """The progress in a folder may be handed in with it, so it gets a checksum instead of the student's path."""
     return hashlib.sha256(os.fsencode(os.path.realpath(file))).hexdigest()[:16]
+
+
+def _checksum_of(book: Workbook) -> str:
+    """It covers the student's own modules, too. Empty if a file cannot be read."""
+    with suppress(OSError):
+        files = (book.exercise, *own_modules(book.lesson, book.exercise))
+        return project_checksum(file.read_bytes() for file in files)
+    return ""
 
 
 def _may_be_own_work(book: Workbook) -> bool:
@@ -205,8 +251,12 @@ def _only_answered(results: Results, book: Workbook) -> Results:
 def _stored_results(book: Workbook) -> Results:
     if book.exercise.name != "exercise.py":
         return {}  # The progress beside it is that of another file.
-    results = {name: False for name, points in book.progress.get("points", {}).items() if points > 0}
-    return results | dict.fromkeys(book.once_passed, True)
+    return _results_in(book.progress)
+
+
+def _results_in(progress: Mapping[str, Any]) -> dict[str, bool]:
+    results = {name: False for name, points in progress.get("points", {}).items() if points > 0}
+    return results | dict.fromkeys(progress.get("passed", ()), True)
 
 
 def _lost_results(entry: Entry, book: Workbook) -> Results:
@@ -219,7 +269,3 @@ def _lost_results(entry: Entry, book: Workbook) -> Results:
     known = {*answered_in(book), *_stored_results(book), *book.progress.get("versions", ())}
     exercises = {exercise.name for exercise in book.lesson.exercises}
     return {name: has_passed for name, has_passed in entry.results.items() if name in exercises - known}
-
-
-def _covers(results: Results, lost: Results) -> bool:
-    return all(name in results and (results[name] or not has_passed) for name, has_passed in lost.items())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -150,7 +150,7 @@ def workbook_of(
         if only_own and (other_copies := folders.other_copies_notice(lesson)):
             tell(other_copies)
         return Workbook.as_installed(lesson)
-    notice = folders.notice_of(book)
+    notice = "" if tell is _silent else folders.notice_of(book)  # It compares the answers of several files.
     if notice and book.started:
         tell(notice)
     return book
@@ -160,11 +160,17 @@ def how_to_start(lesson: Lesson) -> str:
     return tr("{name} has not been started here: run 'consensus-lab learn start {name}'", name=lesson.name)
 
 
-def all_workbooks(name: str, tell: Tell = _silent, assignment: Assignment | None = None) -> dict[str, Workbook]:
-    """The workbooks in a path by their lessons. Without a path, they are the student's own copies. Raises BadInput."""
+def all_workbooks(
+    name: str, tell: Tell = _silent, assignment: Assignment | None = None, *, without: Collection[str] = ()
+) -> dict[str, Workbook]:
+    """The workbooks in a path by their lessons. Without a path, they are the student's own copies. Raises BadInput.
+
+    In a path, the lessons in `without` are passed over, however many files they have there.
+    """
     wanted = list(course() if assignment is None else assignment.lessons)
     if not name:
-        books = [workbook_of(lesson, tell) for lesson in wanted]
+        folders = Folders.of_user()
+        books = [workbook_of(lesson, tell, folders) for lesson in wanted]
         return {book.lesson.name: book for book in books if book.started}
     if not os.path.exists(name):
         raise BadInput(tr("there is no file or folder {path}. Separate several units with commas", path=name))
@@ -175,7 +181,7 @@ def all_workbooks(name: str, tell: Tell = _silent, assignment: Assignment | None
         if assignment is None:
             # A teacher's lesson need not be installed, since its folder has its tests.
             names += sorted({each.lesson for each in work.answers if _is_in_own_lesson(each)}.difference(names))
-        chosen = chosen_answers(work, names, tell, assignment)
+        chosen = chosen_answers(work, [each for each in names if each not in without], tell, assignment)
         for about in {answers.pack.shown: answers.pack.about for answers in chosen if answers.pack}.values():
             tell(one_line(tr("Packed by {student} at {time}.", student=about.student, time=about.packed)))
         return {answers.lesson: _lasting(answers, name, tell) for answers in chosen}

@@ -8,19 +8,22 @@
 
 **A copy that is known only because it was graded may be a friend's.** A search for a file to write in passes over it.
 It also gives way to the learner's own written copy, unless it was moved or copied from such a folder.
+
+A teacher may have graded the files of a whole class. Reading answers is slow, so among many files only the latest and
+the most successful ones are read: see `_worth_reading`.
 """
 
 from __future__ import annotations
 
 import glob
 import os
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from pathlib import Path
 
-from consensus_lab.grading.lessons import SOLUTIONS, Lesson, named_in
+from consensus_lab.grading.lessons import PATH, SOLUTIONS, Lesson, lessons, named_in, recognized
 from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
@@ -28,6 +31,8 @@ from consensus_lab.work.known_files import Entry, KnownFiles
 from consensus_lab.work.written import answered_in, answers_only_in, is_blank
 
 FILE = "exercise.py"
+FEW = 3
+"""Among many files, so many of the latest are read, and so many of those that have passed the most."""
 
 
 @dataclass(eq=False)
@@ -48,6 +53,10 @@ class Candidate:
     @cached_property
     def is_written(self) -> bool:
         return not is_blank(self.book)
+
+    @property
+    def passes(self) -> int:
+        return sum(map(bool, self.entry.results.values()))
 
     @cached_property
     def saved_at(self) -> int:
@@ -70,53 +79,92 @@ class Search:
         self._entries = known.entries
         self._by_path: dict[Path, Candidate] = {}
         self._usual = [each for each in self._candidates(usual_places) if not each.is_template]
-        renamed = self._candidates(_copies_under_other_names(lesson))
+        folders_here = _lesson_folders_around()
+        renamed = self._candidates(_copies_under_other_names(lesson, folders_here))
         self._renamed = [each for each in renamed if each not in self._usual and not each.is_template]
         self._templates_here = [each for each in self._candidates(_templates_around(lesson)) if each.is_template]
         installed = [] if lesson.own else [relative_to_cwd(lesson.folder / FILE)]
         self._installed = self._candidates(installed)
         listed = [file for file, entry in self._entries.items() if entry.lesson == lesson.name]
         self._listed = self._candidates(map(relative_to_cwd, listed))
+        if not lesson.own:
+            # These may be a friend's, and have never been graded here. So they never count, but a pack names them.
+            for folder in _lesson_folders_of(self._entries) - set(folders_here):
+                self._candidates([folder / lesson.name / FILE, *_renamed_in(folder, lesson)])
 
     def _candidates(self, files: Iterable[Path]) -> list[Candidate]:
         """The files that exist. Each has one candidate, under the first path by which it was found."""
         candidates = []
-        for file in map(self._after_move, filter(os.path.isfile, files)):
-            path = file.resolve()
+        for found in filter(os.path.isfile, files):
+            file = found
+            path = found.resolve()
+            moved_to = self._entries.get(path, Entry()).moved_to
+            if os.path.isfile(moved_to):  # This file was once read-only, and the work has gone on in another.
+                file = Path(moved_to)
+                path = file.resolve()
             if path not in self._by_path:
                 self._by_path[path] = Candidate(Workbook(self._lesson, file), self._entries.get(path, Entry()))
             candidates.append(self._by_path[path])
         return list(dict.fromkeys(candidates))
 
-    def _after_move(self, file: Path) -> Path:
-        """The file in which the work has gone on, if this one was once read-only."""
-        moved_to = self._entries.get(file.resolve(), Entry()).moved_to
-        return Path(moved_to) if os.path.isfile(moved_to) else file
-
     # -- all files -----------------------------------------------------------------------------------------------------
 
     @property
-    def written(self) -> list[Workbook]:
-        """Every file with work, whether it counts or not."""
-        books = [each.book for each in self._by_path.values() if each.is_written]
-        for file, entry in self._entries.items():
-            if entry.lesson == self._lesson.name and entry.moved_to and _is_newer(file, entry.moved_to):
-                books.append(Workbook(self._lesson, file))  # The learner has returned to a file that was read-only.
-        return books
+    def everything(self) -> list[Workbook]:
+        """Every file, whether it counts or not. Those that are more likely the learner's own come first."""
+        at_hand = {*self._usual, *self._templates_here}
+
+        def rank(candidate: Candidate) -> tuple[bool, int, int]:
+            is_own = candidate in at_hand or candidate.entry.is_worked_in
+            return is_own, candidate.passes, candidate.book.exercise.stat().st_mtime_ns
+
+        started = [each for each in self._by_path.values() if each not in self._installed or each.book.started]
+        ranked = sorted(started, key=rank, reverse=True)
+        return [*self._returned_to, *(each.book for each in ranked)]
+
+    @cached_property
+    def _returned_to(self) -> list[Workbook]:
+        """The files that were read-only, and in which the learner has written again."""
+        moved = {file: entry for file, entry in self._entries.items() if entry.moved_to}
+        files = [file for file, entry in moved.items() if entry.lesson == self._lesson.name]
+        return [Workbook(self._lesson, file) for file in files if _is_newer(file, moved[file].moved_to)]
+
+    @cached_property
+    def _readable(self) -> list[Candidate]:
+        at_hand = {*self._usual, *self._templates_here, *self._installed}
+        others = [each for each in self._by_path.values() if each not in at_hand]
+        readable = at_hand.union(_worth_reading(others))
+        return [each for each in self._by_path.values() if each in readable]
+
+    @property
+    def read(self) -> list[Workbook]:
+        """The files whose answers are looked at. These are all, unless there are very many."""
+        return [each.book for each in self._readable]
+
+    @property
+    def unread(self) -> list[Path]:
+        return [each.book.exercise for each in self._by_path.values() if each not in self._readable]
+
+    @property
+    def written(self) -> Iterator[Workbook]:
+        """Each file with work among those that are `read`."""
+        yield from (each.book for each in self._readable if each.is_written)
+        yield from self._returned_to
 
     def other_folders(self, *, with_graded: bool) -> list[Workbook]:
         """The copies under other names here, and perhaps the graded ones anywhere. A step works there if it is told."""
         copies = list(self._renamed)
         if with_graded:
-            copies += [each for each in self._listed if not (each.is_template or each.is_own_copy) and each.is_written]
+            graded = _worth_reading([each for each in self._listed if not each.is_own_copy])
+            copies += [each for each in graded if each.is_written and not each.is_template]
         return [each.book for each in dict.fromkeys(copies) if each not in self._usual]
 
     # -- the choice ----------------------------------------------------------------------------------------------------
 
     def best(self, *, to_write: bool, with_templates: bool = True) -> Workbook | None:
         """The file that counts. If none has any work, that is an untouched copy, or else None."""
-        others = [each for each in self._by_path.values() if each not in self._usual and each.book.started]
-        if len(self._usual) == 1 and not others:
+        has_others = any(each not in self._usual and each.book.started for each in self._by_path.values())
+        if len(self._usual) == 1 and not has_others:
             return self._usual[0].book  # This is the common case, which needs no look at the answers.
         templates = self._with_work(self._templates_here) if with_templates else []
         own_copies = self._with_work(each for each in self._listed if each.is_own_copy)
@@ -141,7 +189,7 @@ class Search:
 
     def _work_on_the_list(self, own_copies: list[Candidate], *, to_write: bool) -> list[Candidate]:
         own = own_copies + self._with_work(self._installed)
-        graded = [each for each in self._listed if not each.is_own_copy]
+        graded = _worth_reading([each for each in self._listed if not each.is_own_copy])
         if to_write:
             # A step only reads a template, to take its answers along. But those must not mix with other work.
             return own or self._with_work(each for each in graded if each.is_template)
@@ -168,7 +216,7 @@ class Search:
         return next(iter(writable or copies), None)
 
     def _with_work(self, candidates: Iterable[Candidate]) -> list[Candidate]:
-        return [each for each in candidates if each.is_written or self._is_just_reset(each)]
+        return [each for each in _worth_reading(list(candidates)) if each.is_written or self._is_just_reset(each)]
 
     def _is_just_reset(self, candidate: Candidate) -> bool:
         """A reset lasts until the learner saves work in another file."""
@@ -197,6 +245,20 @@ class Search:
         return answers, candidate.saved_at
 
 
+def _worth_reading(candidates: Sequence[Candidate]) -> list[Candidate]:
+    """All of a few files, or else the latest and the best. Files that were only graded never crowd out own ones."""
+    if len(candidates) <= 2 * FEW:
+        return list(candidates)
+    own = [each for each in candidates if each.entry.is_worked_in]
+    others = [each for each in candidates if not each.entry.is_worked_in]
+    kept = set()
+    for group in (own, others):
+        latest_first = sorted(group, key=lambda each: each.saved_at, reverse=True)
+        best_of_the_rest = sorted(latest_first[FEW:], key=lambda each: each.passes, reverse=True)
+        kept.update(latest_first[:FEW], best_of_the_rest[:FEW])
+    return [each for each in candidates if each in kept]
+
+
 def is_writable(file: Path) -> bool:
     """Whether a file may be replaced, which needs a new file beside it."""
     if not file.exists():
@@ -220,13 +282,51 @@ def _templates_around(lesson: Lesson) -> list[Path]:
     return []
 
 
-def _copies_under_other_names(lesson: Lesson) -> list[Path]:
-    """The files of this lesson in subfolders of the working folder, such as week1/exercise.py."""
+def _lesson_folders_around() -> list[Path]:
+    """The lessons/ of each repository that the working folder is in."""
+    with suppress(OSError):  # The working folder may have been deleted.
+        here = Path.cwd()
+        return [above / "lessons" for above in (here, *here.parents) if os.path.isfile(above / "lessons" / PATH)]
+    return []
+
+
+def _lesson_folders_of(entries: Mapping[Path, Entry]) -> set[Path]:
+    """Each lessons/ that has a listed file. If there are many, they are those of a class, and none is returned."""
+    folders = {file.parents[1] for file in entries if file.parts[-3:-2] == ("lessons",)}
+    return folders if len(folders) <= FEW else set()
+
+
+def _copies_under_other_names(lesson: Lesson, lesson_folders: Iterable[Path]) -> list[Path]:
+    """The files of this lesson in subfolders of the working folder, such as week1/exercise.py, or of a lessons/."""
     if lesson.own:
         return []  # Beside an author's lesson, these would be the copies for the students.
-    copies = []
-    for file in map(Path, sorted(glob.glob(f"*/{FILE}"))):
-        with suppress(BadInput, OSError):
-            if file.parent.name != lesson.name and file.is_file() and named_in(file) == lesson.name:
-                copies.append(file)
+    here = [Path(name) for name in sorted(glob.glob(f"*/{FILE}"))]
+    copies = [file for file in here if file.parent.name != lesson.name and _lesson_in(file) == lesson.name]
+    for folder in lesson_folders:
+        copies += _renamed_in(folder, lesson)
     return copies
+
+
+def _renamed_in(lesson_folder: Path, lesson: Lesson) -> list[Path]:
+    """The files of this lesson in a lessons/ whose folders have other names, such as lessons/12_locks_done."""
+    usual_names = {each.name for each in lessons()}
+    with suppress(OSError):
+        files = [lesson_folder / name / FILE for name in sorted(set(os.listdir(lesson_folder)) - usual_names)]
+        return [relative_to_cwd(file) for file in files if _lesson_in(file, may_guess=True) == lesson.name]
+    return []
+
+
+def _lesson_in(file: Path, *, may_guess: bool = False) -> str:
+    """The lesson that a file names at its top, or perhaps the one that its code resembles. Empty if there is none."""
+    with suppress(BadInput, OSError):
+        if os.path.isfile(file):
+            status = os.stat(file)
+            return _lesson_in_version(os.path.abspath(file), (status.st_mtime_ns, status.st_size), may_guess)
+    return ""
+
+
+@lru_cache(maxsize=4096)
+def _lesson_in_version(path: str, _version: tuple[int, int], may_guess: bool) -> str:
+    """The search for each lesson asks about the same files."""
+    file = Path(path)
+    return named_in(file) or (recognized(file) if may_guess else "")

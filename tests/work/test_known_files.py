@@ -13,6 +13,7 @@ from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
+from consensus_lab.language.command_lines import words_of
 from consensus_lab.steps.files import steps_of
 from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.steps.draft import Draft
@@ -67,6 +68,16 @@ def said(*words):
 
 def pack():
     return said("learn", "pack", "--all", "Ada")
+
+
+def pack_after_choosing(book):
+    """The command must ask, and offer this file first, as the one that counts by itself."""
+    result = invoke("learn", "pack", "--all", "Ada")
+    assert result.exit_code == 2, result.output
+    first_command = next(line for line in result.output.splitlines() if "learn pack" in line)
+    words = words_of(first_command.partition(" learn pack ")[2])
+    assert book.exercise.samefile(words[words.index("--take") + 1])
+    return said("learn", "pack", *words)
 
 
 def packed(lesson=PAXOS, name="exercise.py"):
@@ -169,7 +180,9 @@ def test_work_in_the_working_folder_counts_before_a_friends_better_file(folder, 
     mine = own(solved(Path(folder), FIRST))
     for friends_folder in (home / "downloads" / "bob", Path("eve")):
         friends = graded(solved(friends_folder, FIRST, SECOND, THIRD))
-        assert f"{friends.exercise} has answers that are not in the pack: {SECOND}, {THIRD}." in pack()
+        assert f"{friends.exercise} has answers that are not in the pack: {SECOND}, {THIRD}." in pack_after_choosing(
+            mine
+        )
         assert packed() == mine.text
 
 
@@ -177,18 +190,20 @@ def test_elsewhere_the_most_answers_count_and_then_the_latest(home):
     graded(solved(home / "a" / PAXOS.name, FIRST))
     best = graded(saved_at(solved(home / "b" / PAXOS.name, FIRST, SECOND), 2))
     earlier = graded(saved_at(solved(home / "c" / PAXOS.name, FIRST, THIRD), 1))
-    assert f"{earlier.exercise} has answers that are not in the pack: {THIRD}." in pack()
+    assert f"{earlier.exercise} has answers that are not in the pack: {THIRD}." in pack_after_choosing(best)
     assert packed() == best.text
+    answer(best, THIRD)
     assert f"{best.exercise} was taken because it has been graded on this computer" in pack()
 
 
 def test_elsewhere_ones_own_copy_gives_way_to_its_continuation_but_not_to_a_friends_file(home):
     mine = own(solved(home / "week1" / PAXOS.name, FIRST))
     friends = graded(solved(home / "downloads" / PAXOS.name, FIRST, SECOND, THIRD))
-    assert f"{friends.exercise} has answers that are not in the pack" in pack()
+    assert f"{friends.exercise} has answers that are not in the pack" in pack_after_choosing(mine)
     assert packed() == mine.text
     continued = Workbook(PAXOS, shutil.copytree(mine.exercise.parent, home / "week2" / "hw") / "exercise.py")
     answer(continued, SECOND)
+    answer(continued, THIRD)
     graded(continued)
     assert "Make sure that it is yours" not in pack()
     assert packed() == continued.text
@@ -225,8 +240,9 @@ def test_a_copy_that_was_made_by_hand_is_packed():
 def test_a_folder_of_students_is_nobodys_work_but_a_pack_names_its_files():
     books = [solved(Path(name), FIRST) for name in ("bob", "eve")]
     assert not open_workbook("paxos").started
-    output = pack()
+    output = pack_after_choosing(Workbook.as_installed(PAXOS))
     assert all(f"{book.exercise} has answers" in output for book in books)
+    assert "there are no answers to pack" in output
 
 
 def test_a_copy_far_away_keeps_its_lead_over_the_template_that_it_came_from(home, monkeypatch):
@@ -244,7 +260,7 @@ def test_a_reset_is_not_undone_by_an_older_file_but_ends_with_work_elsewhere(wor
     book = own(solved(Path(PAXOS.name), FIRST))
     assert invoke("learn", *words).exit_code == 0
     assert open_workbook("paxos").exercise == book.exercise
-    output = pack()
+    output = pack_after_choosing(book)
     assert f"{backup.exercise} has answers that are not in the pack" in output
     assert GONE not in output
     saved_at(backup, 2**32)
@@ -299,7 +315,7 @@ def test_grading_a_lesson_that_has_not_been_started_says_so():
 # -- work that is gone -------------------------------------------------------------------------------------------------
 
 
-def test_a_moved_file_is_named_until_another_has_passed_all_that_it_had(home):
+def test_a_moved_file_is_named_unless_the_pack_itself_passes_all_that_it_had(home):
     book = graded(solved(home / "week1" / PAXOS.name, FIRST, SECOND))
     shutil.rmtree(home / "week1")
     assert f"{book.exercise} {GONE}" in pack()
@@ -307,8 +323,24 @@ def test_a_moved_file_is_named_until_another_has_passed_all_that_it_had(home):
     assert f"{book.exercise} {GONE}" in pack()
     answer(other, SECOND)
     graded(other)
-    answer(other, SECOND, "untouched")
+    assert GONE not in pack()
     other.reset(PAXOS.exercise_named(SECOND))
+    assert f"{book.exercise} {GONE}" in pack()
+
+
+def test_a_file_that_is_not_packed_does_not_stand_in_for_one_that_is_gone(home):
+    gone = graded(solved(home / "week1" / PAXOS.name, FIRST))
+    shutil.rmtree(home / "week1")
+    graded(solved(home / "friend", FIRST))
+    mine = own(solved(Path(PAXOS.name), SECOND))
+    assert f"{gone.exercise} {GONE}" in pack_after_choosing(mine)
+
+
+@pytest.mark.long
+def test_a_file_that_has_moved_without_its_progress_is_graded_and_not_missed(home):
+    book = graded(solved(home / "week1" / PING.name, "SendingCaller", lesson=PING))
+    start(PING, Path(PING.name)).write(book.text)
+    shutil.rmtree(home / "week1")
     assert GONE not in pack()
 
 

@@ -14,7 +14,6 @@ from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.language.command_lines import shell_word
 from consensus_lab.steps.files import steps_of
 from consensus_lab.tui.steps.draft import Draft
 from consensus_lab.work.folders import Folders
@@ -167,10 +166,13 @@ def test_of_two_files_with_different_answers_both_are_named(in_template, saved_a
     choice = f"Using {used}, and not {left_out}."
     assert choice in output_of("learn", "list")
     assert choice in output_of("learn", "hint", "paxos")
+    if used == TEMPLATE:  # Only the copy has passed its exercise.
+        assert invoke("learn", "pack", "--all", "Ada").exit_code == 2
+        invoke("learn", "pack", "--all", "--take", str(used), "Ada")
     packed = output_of("learn", "pack", "--all", "Ada")
     assert f"{left_out} has answers that are not in the pack" in packed
     assert packed_text() == used.read_text("utf-8")
-    assert f"instead: consensus-lab learn pack {shell_word(left_out.parent)} " in packed
+    assert "To pack another one instead, add --take FILE." in packed
     invoke("learn", "pack", str(left_out.parent), "Ada")
     assert open_workbook(f"Ada-{NAME}.zip").text == left_out.read_text("utf-8")
 
