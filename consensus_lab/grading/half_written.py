@@ -28,6 +28,7 @@ from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.python_errors import explained, followed, may_stand_for
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.syntax_trees import NestingError
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.whole_files import write_whole
 
@@ -48,7 +49,8 @@ class JudgedFile:
         self.book = book
         self.remainder = Remainder(self._text, flaws=(), lost={})
         remainder = set_aside_broken(self._text)
-        if remainder.flaws and self._leaves_an_exercise(remainder):
+        is_too_deep = any(isinstance(flaw.error, NestingError) for flaw in remainder.flaws)  # Python would not object.
+        if is_too_deep or (remainder.flaws and self._leaves_an_exercise(remainder)):
             self._use(remainder)
 
     def _leaves_an_exercise(self, remainder: Remainder) -> bool:

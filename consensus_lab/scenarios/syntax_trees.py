@@ -20,6 +20,10 @@ _shallow_sources: deque[str | bytes] = deque(maxlen=64)
 """The same texts are parsed again and again, and measuring a tree takes longer than building it."""
 
 
+class NestingError(SyntaxError):
+    """Code that is nested too deeply for us, although Python itself may be able to run it."""
+
+
 def parse(source: str | bytes, file: str = "<unknown>") -> ast.Module:
     """Like `ast.parse`. Raises SyntaxError, or ValueError if the source is no text."""
     tree = parse_at_any_depth(source, file)
@@ -40,8 +44,8 @@ def parse_at_any_depth(source: str | bytes, file: str = "<unknown>") -> ast.Modu
         raise _too_deep(file, line=lengths.index(max(lengths)) + 1) from None
 
 
-def _too_deep(file: str, line: int) -> SyntaxError:
-    return SyntaxError(tr(TOO_DEEP, levels=DEEPEST), (file, line, None, None))
+def _too_deep(file: str, line: int) -> NestingError:
+    return NestingError(tr(TOO_DEEP, levels=DEEPEST), (file, line, None, None))
 
 
 def _too_deep_line(tree: ast.Module) -> int:

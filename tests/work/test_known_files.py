@@ -263,6 +263,7 @@ def test_a_reset_is_not_undone_by_an_older_file_but_ends_with_work_elsewhere(wor
     output = pack_after_choosing(book)
     assert f"{backup.exercise} has answers that are not in the pack" in output
     assert GONE not in output
+    answer(backup, SECOND)
     saved_at(backup, 2**32)
     assert open_workbook("paxos").exercise == backup.exercise
 
