@@ -13,6 +13,7 @@ import importlib.util
 import math
 import re
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import nullcontext
@@ -59,6 +60,10 @@ class GraderFailed(RuntimeError):
     """The grader itself could not run. The text says why, and what to do."""
 
 
+Teller = Callable[[Report], None]
+"""Takes an interim report while the tests run."""
+
+
 @dataclass(frozen=True)
 class Credit:
     """The settings for grading that counts toward a student's official grade.
@@ -68,7 +73,7 @@ class Credit:
     """
 
     seconds: float = math.inf  # of wall-clock time, which the lesson's tests and the hidden ones share equally
-    tell: Callable[[Report], None] | None = None  # a callback that receives interim reports while the tests run
+    tell: Teller | None = None  # Each of its reports may turn out to be the last one, if the grader is killed.
     closed: tuple[Path, ...] = ()  # further files that the submission must not open
 
 
@@ -95,6 +100,8 @@ def grade(
     tests: Path | None = None,
     own: bool = False,
     follow: Follower | None = None,
+    tell: Teller | None = None,
+    stop: threading.Event | None = None,
     **order_fields: Any,
 ) -> Report:
     """Run the lesson's tests on a student's file, and return the report.
@@ -103,7 +110,9 @@ def grade(
     - `tests` is an additional file of tests, which are hidden. With `own`, only that file runs, and it is not hidden.
     - With `strict`, `credit` or hidden tests, the submission may not read solutions, change the grader or start
       programs.
-    - `follow` is told which exercise is being tested, at most once a second.
+    - `follow` is told which exercise is being tested, a few times a second at most.
+    - `tell` gets interim reports. A test is "unjudged" there until it has ended, and its failure can't be excused.
+    - Once another thread sets `stop`, the tests are ended, and this raises GradingStopped.
     - `order_fields` are further settings for the child process, such as `only` and `briefly`: see `Orders`.
 
     Raises GraderFailed if the tests could not be run at all, and BadInput for a mistake in the file `tests`.
@@ -116,7 +125,9 @@ def grade(
     grading = Grading(book, typed="" if own or credit else book.typed, tests=tests, is_copy=credit is not None)
     orders = _with_precautions(plain_orders, book, hidden_files, credit, strict)
     credit = credit or Credit()
-    on_progress = partial(grading.tell, credit.tell, follow) if credit.tell or follow else None
+    has_listener = credit.tell or tell or follow
+    on_progress = partial(grading.tell, credit.tell, tell, follow) if has_listener else None
+    stop = stop or threading.Event()
 
     test_files = _read_test_files(book.lesson, tests, own)
     for name, text in test_files.items():
@@ -125,7 +136,7 @@ def grade(
         file_orders = replace(orders, is_additional=is_additional)
         is_controlled = orders.explain and not own and has_control(book)
         control_orders = replace(plain_orders, is_additional=is_additional, briefly=False) if is_controlled else None
-        template = ChildProcesses(book, file_orders, start, name, text, deadline, tell=on_progress)
+        template = ChildProcesses(book, file_orders, start, name, text, deadline, tell=on_progress, stop=stop)
         children = grading.run(template, control_orders)
         _require_started(children, children.events, tests)
     report = grading.report(grading.runs)
@@ -134,45 +145,57 @@ def grade(
 
 
 def grade_stages(
-    book: Workbook, listener: Listener, *, workers: int, strict: bool = False, **order_fields: Any
+    book: Workbook,
+    listener: Listener | None = None,
+    *,
+    workers: int,
+    stages: Sequence[str] = (),
+    strict: bool = False,
+    tell: Teller | None = None,
+    stop: threading.Event | None = None,
+    **order_fields: Any,
 ) -> Report:
-    """Grade a project as `grade` does, but run up to `workers` stages at a time, and tell the listener of each."""
+    """Grade these `stages` of a project, or else all, as `grade` does. Up to `workers` of them run at a time."""
     _require_pytest()
     lesson = book.lesson
     options: dict[str, Any] = {"patience": PATIENCE, "memory": MEMORY} | order_fields
     plain_orders = orders_for(lesson, **options)
     orders = _with_precautions(plain_orders, book, hidden_files=[], credit=None, strict=strict)
     grading = Grading(book, typed=book.typed)
-    stages = [orders.only] if orders.only else [stage.name for stage in lesson.exercises]
+    chosen = [orders.only] if orders.only else stages
+    stages = chosen or [stage.name for stage in lesson.exercises]
     workers = min(workers, len(stages))
-
-    def run_stage(children: ChildProcesses) -> Events:
-        events = children.run()
-        if not events.offered:  # Otherwise the file of tests has loaded, even if this stage has no test yet.
-            _require_started(children, events, additional=None)
-        if has_control(book):
-            excuse_faults(events, partial(control_run, children, plain_orders))
-        return events
+    stop = stop or threading.Event()
 
     def report_on(events: Events) -> Report:
         report = grading.report([events])
         return with_later_release_excused(report) if strict else report
 
-    def tell_listener(events: Events) -> None:
-        if not events.has_failed_to_load:
-            listener.stage_has_ended(report_on(events))
-
     # A warm process saves each stage the second that a new interpreter needs for its imports.
     starting = warm_start(lesson.folder / LESSON_TESTS, workers) if len(stages) > 1 else nullcontext(started)
     with starting as start:
-        template = ChildProcesses(book, orders, start, name=LESSON_TESTS, text=lesson.read(LESSON_TESTS))
-        parallel = StagesInParallel(template, run_stage, workers, tell_listener, listener.still_running)
+        template = ChildProcesses(book, orders, start, LESSON_TESTS, lesson.read(LESSON_TESTS), stop=stop)
+        parallel = StagesInParallel(template, partial(_run_stage, plain_orders), workers)
+        if listener is not None:
+            parallel.on_end = lambda events: listener.stage_has_ended(report_on(events))
+            parallel.on_tick = listener.still_running
+        if tell is not None:
+            parallel.on_progress = lambda events: tell(report_on(events))
         events = parallel.run(stages)
     # Tests that stand outside of all stages can only be run together with the rest.
-    has_other_tests = not orders.only and not set(events.offered) <= set(stages)
+    has_other_tests = not chosen and not set(events.offered) <= set(stages)
     if has_other_tests or events.has_failed_to_load:  # Only `grade` sets broken code aside.
-        return grade(book, strict=strict, **order_fields)
+        return grade(book, strict=strict, tell=tell, stop=stop, **order_fields)
     return report_on(events)
+
+
+def _run_stage(control_orders: Orders, children: ChildProcesses) -> Events:
+    events = children.run()
+    if not events.offered:  # Otherwise the file of tests has loaded, even if this stage has no test yet.
+        _require_started(children, events, additional=None)
+    if has_control(children.book):
+        excuse_faults(events, partial(control_run, children, control_orders))
+    return events
 
 
 def _require_pytest() -> None:
@@ -247,9 +270,7 @@ def control_run(original: ChildProcesses, orders: Orders, tests: list[str]) -> E
     """Run some tests again with our own solution in place of the student's file, to see whether they still fail."""
     with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
         book = our_answer(original.book.lesson, Path(folder))
-        orders = replace(orders, selected=tests)
-        children = ChildProcesses(book, orders, original.start, original.name, original.text, original.deadline)
-        return children.run()
+        return original.like(book, replace(orders, selected=tests)).run()
 
 
 class Grading:
@@ -286,7 +307,7 @@ class Grading:
         while True:
             book = self._judged.book
             orders = template.orders if book == self._book else replace(template.orders, modules=modules_for(book))
-            children = ChildProcesses(book, orders, template.start, template.name, template.text, template.deadline)
+            children = template.like(book, orders)
             children.tell = template.tell
             events = children.run()
             if control_orders:  # This comes first, so that the import of a broken library is not set aside.
@@ -297,13 +318,15 @@ class Grading:
                 return children
             self._suspicious += events.suspicious  # The statement may have failed because the guard has stopped it.
 
-    def tell(self, listener: Callable[[Report], None] | None, follow: Follower | None, so_far: Events) -> None:
-        """Give the listener an interim report, and the follower the test that is running.
+    def tell(self, of_all: Teller | None, of_settled: Teller | None, follow: Follower | None, so_far: Events) -> None:
+        """Give out interim reports, with all results or only the settled ones, and name the test that is running.
 
         `so_far` has the events of the file of tests that is still running.
         """
-        if listener is not None:
-            listener(self.report([*self.runs, so_far]))
+        if of_settled is not None:
+            of_settled(self.report([*self.runs, so_far.without_doubtful_results()]))
+        if of_all is not None:
+            of_all(self.report([*self.runs, so_far]))
         for done, test in enumerate(so_far.collected):
             if follow is not None and test["id"] == so_far.interrupted:
                 follow(test["exercise"], done, len(so_far.collected))

@@ -10,11 +10,15 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import click
+import psutil
 import pytest
+from click.testing import CliRunner
 
+from consensus_lab.cli import main
 from consensus_lab.grading.exercise_text import with_exercise_of
+from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson, lessons
-from consensus_lab.grading.workbook import start
+from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.work.unit_progress import in_order_of_steps
 from tests.shipped_lessons import copy_lessons
@@ -192,3 +196,142 @@ def test_a_template_and_its_copy_get_a_row_each():
     copy_lessons(Path("lessons"))
     ran = pytest_on(f"lessons/{PING.name}", PING.name, "-k", "SendingCaller", "-p", "no:cacheprovider")
     assert re.findall(r"^ *(\d+) of (\d+) ", ran.stdout, re.MULTILINE) == [("0", "2"), ("2", "2"), ("2", "4")]
+
+
+# -- selecting by name -------------------------------------------------------------------------------------------------
+
+
+def classes_selected_by(expression, folder):
+    listed = pytest_on(folder, "--collect-only", "-q", "-k", expression).stdout
+    return set(re.findall(r"::(\w+?)(?:::|$)", listed, re.MULTILINE))
+
+
+@pytest.mark.soak(in_ci=["Leader", "nofaults or (leader and not rival)"], covering="a name alone, and among others")
+@pytest.mark.parametrize(
+    ("expression", "selected"),
+    [
+        ("Leader", {"TestLeader", "test_my_leader"}),
+        ("nofaults or (leader and not rival)", {"TestNoFaults", "TestLeader", "test_my_leader"}),
+        ("TestLeader", {"TestLeader"}),
+        ("Faults and not NoFaults", {"TestAimedFaults"}),
+    ],
+    ids=["Leader", "nofaults or (leader and not rival)", "TestLeader", "part of a name"],
+)
+def test_the_name_of_a_stage_selects_no_test_of_another_stage(expression, selected):
+    start(find_lesson("21"), Path("log"))
+    Path("log/test_mine.py").write_text("def test_my_leader(): pass\ndef test_my_follower(): pass", "utf-8")
+    assert classes_selected_by(expression, "log") == selected
+
+
+def test_a_test_keeps_its_number_if_it_is_selected_alone():
+    book = start(PING, Path(PING.name))
+    last = grade(book, only=PING.exercises[0].name).results[-1]
+    (alone,) = grade(book, selected=[last.id]).results
+    assert alone.number == last.number != "1.1"
+
+
+# -- the process of the tests ------------------------------------------------------------------------------------------
+
+
+def test_the_tests_run_in_the_process_that_was_started_along_with_the_plugin():
+    book = start(PING, Path(PING.name))
+    book.write("import sys\nraise ValueError(sys.orig_argv[-2:])")
+    assert "warm_process" in pytest_on(PING.name, "-k", PING.exercises[0].name).stdout
+
+
+# -- a project's results come one by one -------------------------------------------------------------------------------
+
+PROJECT_TESTS = '''
+import pytest
+from consensus_lab.grading.findings import Refuted
+from consensus_lab.grading.projects import stage
+
+@stage
+class TestFirst:
+    """Does it begin?"""
+
+    @pytest.mark.points(2)
+    def test_quick(self, exercise):
+        assert exercise.quick()
+
+    @pytest.mark.points(2, programs=True)
+    def test_slow(self, exercise):
+        assert exercise.slow()
+
+@stage
+class TestSecond:
+    """Does it go on?"""
+
+    @pytest.mark.points(3, rubric="progress")
+    def test_last(self, exercise):
+        pass
+
+@stage(extra=True)
+class TestThird:
+    """Is there more?"""
+
+    @pytest.mark.points(4, programs=True)
+    def test_more(self, exercise):
+        if not exercise.more():
+            failure = Refuted("Even the required part is stuck.")
+            failure.without_extra = True
+            raise failure
+'''
+WAITING = """
+import os, pathlib, time
+def once_printed(test, result):
+    pathlib.Path(f"{os.getpid()}.pid").touch()
+    while not pathlib.Path(test).exists():
+        time.sleep(0.02)
+    return result
+"""
+NOTES_RESULTS = """
+import pathlib
+def pytest_runtest_logreport(report):
+    pathlib.Path(report.nodeid.rpartition("::")[2]).touch()
+"""
+
+
+def project_with(*, quick="True", slow="True", more="True", after=""):
+    """A student's project whose three functions return these expressions."""
+    assert CliRunner().invoke(main, ["new", "project", "tickets"]).exit_code == 0
+    Path("01_tickets/test_exercise.py").write_text(PROJECT_TESTS, "utf-8")
+    Path("conftest.py").write_text(NOTES_RESULTS, "utf-8")
+    Path("pytest.ini").touch()
+    book = start(find_lesson("01_tickets"), Path("student"))
+    functions = f"def quick(): return {quick}\ndef slow(): return {slow}\ndef more(): return {more}\n"
+    book.write(book.text + WAITING + functions + after)
+    return book
+
+
+STAGES = pytest.mark.parametrize("selection", [(), ("-k", "First")], ids=["all stages", "one stage"])
+
+
+@pytest.mark.soak(in_ci=["one stage"], covering="one process; the test of the extra stage has several")
+@STAGES
+def test_a_result_is_printed_while_the_next_test_is_running(selection):
+    project_with(slow="once_printed('test_quick', True)")
+    assert pytest_on("student", *selection).returncode == 0
+
+
+@pytest.mark.soak(in_ci=["all stages-loads"], covering="stages side by side")
+@pytest.mark.parametrize("after", ["", "BROKEN = 1 / 0\n"], ids=["loads", "a statement is set aside"])
+@STAGES
+def test_x_ends_the_running_tests_and_stores_the_failure(selection, after):
+    book = project_with(quick="False", slow="once_printed('no such test', True)", after=after)
+    ran = pytest_on("student", "-x", *selection)
+    assert ran.returncode == 1
+    assert "1 failed" in ran.stdout
+    assert "1.1 Quick" in ran.stdout
+    assert "pytest stopped at a failure" in ran.stdout
+    assert not any(psutil.pid_exists(int(file.stem)) for file in Path().glob("*.pid"))
+    progress = Workbook(book.lesson, book.exercise).progress
+    assert (list(progress["failed"]), progress["passed"]) == (["First"], [])
+
+
+def test_a_pass_that_the_extra_stage_refutes_later_loses_its_points_as_with_grade():
+    project_with(more="once_printed('test_last', False)")
+    ran = pytest_on("student")
+    assert ran.returncode == 1
+    assert re.search(r" 4 of 7 +in all", ran.stdout)
+    assert "2.1 Last" in ran.stdout

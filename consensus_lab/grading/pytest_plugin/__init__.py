@@ -7,6 +7,7 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 - `ledger` limits each test and records its points, in both kinds of run.
 - `logged_run` has the hooks for `grade`. They write the log from which `grading.grade` makes the report.
 - `plain_run` has the hooks for plain pytest, which give it the same verdict as `grade`.
+- `early_process` starts the process of its tests, `selection` applies -k, and `background_grading` gets the results.
 - `debugger` lets pytest's debugger stop in the student's rules.
 - `cli.pytest_summary` prints the end of a plain run, with the words of `grade`.
 """
@@ -14,10 +15,15 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 from __future__ import annotations
 
 from consensus_lab.grading.pytest_plugin.libraries import require_libraries
-from consensus_lab.grading.pytest_plugin.shadowing import prevent_shadowing
+from consensus_lab.grading.pytest_plugin.shadowing import is_loading_a_lesson, prevent_shadowing
 
 prevent_shadowing()  # The imports below need modules such as `queue`.
 require_libraries()
+
+from consensus_lab.grading.pytest_plugin.early_process import start_process_for_tests
+
+if is_loading_a_lesson():
+    start_process_for_tests()
 
 import gc
 from collections.abc import Iterator

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pdb
 import sys
 import traceback
+from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 from types import FrameType, ModuleType
@@ -108,6 +109,7 @@ class LoggedRun:
         orders = self.orders
         has_tests = bool(items)
         offered = _points_offered(items)
+        positions = _positions_of(items)
         if orders.only:  # the name of the one exercise to test
             items[:] = [item for item in items if exercise_of(item) == orders.only]
         if orders.assigned:
@@ -121,7 +123,8 @@ class LoggedRun:
         if orders.assigned:
             collected = [test | {"extra": False} for test in collected]
         left_out = self._ledger.left_out
-        self._log.write({"has_tests": has_tests, "offered": offered, "collected": collected, "left_out": left_out})
+        of_whole_file = {"has_tests": has_tests, "offered": offered, "positions": positions}
+        self._log.write({**of_whole_file, "collected": collected, "left_out": left_out})
 
         # Another version of hypothesis generates other cases. If these tests have not imported it, it does not matter.
         # HYPOTHESIS is the version that we pin.
@@ -327,6 +330,17 @@ def _allow_imports_from_lesson(folder: str) -> None:
     for file in (SOLUTIONS, WRONG, *secret_files):
         # With None in `sys.modules`, an import fails as if the module did not exist.
         sys.modules[file.removesuffix(".py")] = None  # type: ignore[assignment]
+
+
+def _positions_of(items: list[pytest.Item]) -> dict[str, int]:
+    """For each test that can earn points here, return its place among those of its exercise, counted from 1."""
+    counts: Counter[str] = Counter()
+    positions = {}
+    for item in items:
+        if item.get_closest_marker("points") and not why_left_out(item):
+            counts[exercise_of(item)] += 1
+            positions[item.nodeid] = counts[exercise_of(item)]
+    return positions
 
 
 def _points_offered(items: list[pytest.Item]) -> dict[str, list[float]]:

@@ -2,7 +2,8 @@
 
 The test_exercise.py in a student's folder is a copy, which may be old or edited, so the lesson's original tests are
 collected in its place. `grade` runs the selected ones in another process, with its usual limits and hash seed, and
-their results are reported here. A test that exists only in the copy runs in this process, and earns no points.
+their results are reported here. A project's are reported as they come, and pytest may stop at any of them.
+A test that exists only in the copy runs in this process, and earns no points.
 
 A debugger cannot follow into another process. So under a debugger all tests run here, and the summary says so.
 """
@@ -10,9 +11,8 @@ A debugger cannot follow into another process. So under a debugger all tests run
 from __future__ import annotations
 
 import re
-import sys
 from collections import defaultdict
-from collections.abc import Generator, Iterator
+from collections.abc import Generator, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from itertools import groupby
 from pathlib import Path
@@ -23,16 +23,20 @@ import pytest
 
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.findings import NotJudged, is_requirement
-from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, grade, why_not_started
+from consensus_lab.grading.grade import LESSON_TESTS, GraderFailed, why_not_started
 from consensus_lab.grading.lessons import lesson_of
 from consensus_lab.grading.originals import is_only_reworded
+from consensus_lab.grading.pytest_plugin.background_grading import BackgroundGrading
+from consensus_lab.grading.pytest_plugin.early_process import is_in_debugger, take_early_process
 from consensus_lab.grading.pytest_plugin.items import exercise_of, line_number, why_left_out
 from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
+from consensus_lab.grading.pytest_plugin.selection import with_exact_names
 from consensus_lab.grading.pytest_plugin.submission import exercise_beside
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.runner.imports import import_from_source
 from consensus_lab.grading.runner.later_release import missing_import
+from consensus_lab.grading.runner.launcher import EarlyProcess
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -65,8 +69,14 @@ class TestedLesson:
     uses_grader: bool = False  # Otherwise the tests run in pytest's own process, and there is no report.
     offered: dict[str, str] = field(default_factory=dict)  # the exercise of each test that could have been selected
     tests: list[CollectedTest] = field(default_factory=list)  # the selected tests that earn points
-    report: Report | None = None  # what `grade` has returned
+    early: EarlyProcess | None = None  # a process that is getting ready for these tests
+    grading: BackgroundGrading | None = None
+    report: Report | None = None  # the newest report of that grading
     outcomes: dict[str, pytest.TestReport] = field(default_factory=dict)  # what pytest was told of each test
+
+    def result_of(self, item: pytest.Item) -> Result | None:
+        results = self.report.results if self.report else ()
+        return next((result for result in results if result.id == _id_in_grader(item)), None)
 
     def on_whole_exercises(self) -> Report | None:
         """The report without the exercises of which only some tests were selected, since those prove no pass."""
@@ -108,7 +118,10 @@ class PlainRun:
         is_debugged = _is_debugged(parent.config, exercise)
         if is_debugged:
             self.notes.append(tr(IN_THIS_PROCESS))
-        self.lessons[module_path] = TestedLesson(book, uses_grader=not is_debugged)
+        early = None if is_debugged else take_early_process()
+        if early is not None:
+            early.expect(book.lesson.folder.absolute() / LESSON_TESTS)
+        self.lessons[module_path] = TestedLesson(book, uses_grader=not is_debugged, early=early)
         module: pytest.Module = pytest.Module.from_parent(parent, path=module_path)
         is_students_copy = (book.lesson.folder / LESSON_TESTS).resolve() != module_path.resolve()
         if not is_students_copy:
@@ -149,9 +162,10 @@ class PlainRun:
         return made
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
-    def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> Iterator[None]:
-        """Reorder the tests. The sorts are stable, so tests of the same kind keep their order."""
-        yield
+    def pytest_collection_modifyitems(self, config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
+        """Select and reorder the tests. The sorts are stable, so tests of the same kind keep their order."""
+        with with_exact_names(config, [item for item in items if item.path in self.lessons]):
+            yield
         # In each class, the property-based tests come first, because their failures have the clearest messages.
         reordered: list[pytest.Item] = []
         for _, tests_of_class in groupby(items, key=lambda item: item.parent):
@@ -182,38 +196,59 @@ class PlainRun:
             return None
         item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
         tested = self.lessons[item.path]
-        if tested.report is None:  # At the first test of a file, all its selected tests are graded at once.
-            tested.report = self._grade_file(item.path, item.session)
+        if tested.grading is None:  # At the first test of a file, the grading of all its selected tests begins.
+            tested.grading = self._begin_grading(item.path, item.session)
+        tested.report = self._report_with(item, tested.grading)
         keywords: dict[str, Any] = dict.fromkeys(item.keywords, 1)
         for phase in ("setup", "call", "teardown"):
             test_report = pytest.TestReport(
                 item.nodeid, item.location, keywords, outcome="passed", longrepr=None, when=phase
             )
             if phase == "call":
-                _copy_result(test_report, item, tested.report)
+                self._copy_result(test_report, item)
                 tested.outcomes[_id_in_grader(item)] = test_report
             item.ihook.pytest_runtest_logreport(report=test_report)
         item.ihook.pytest_runtest_logfinish(nodeid=item.nodeid, location=item.location)
         return True  # This tells pytest that the test has been dealt with.
 
-    def _grade_file(self, path: Path, session: pytest.Session) -> Report:
-        """Grade all selected tests of this file. The report is empty if the grader could not be started."""
-        book = self.lessons[path].book
-        assert book is not None
-        tests = [_id_in_grader(item) for item in session.items if item.path == path and self._is_run_by_grader(item)]
+    def _begin_grading(self, path: Path, session: pytest.Session) -> BackgroundGrading:
+        tested = self.lessons[path]
+        assert tested.book is not None
+        items = [item for item in session.items if item.path == path and self._is_run_by_grader(item)]
+        tests = [self.ledger.graded_tests[item.nodeid] | {"id": _id_in_grader(item)} for item in items]
+        grading = BackgroundGrading(tested.book, tests, tested.early)
+        session.config.add_cleanup(grading.end)  # in case pytest doesn't get to the end of its session
+        return grading
+
+    def _report_with(self, item: pytest.Item, grading: BackgroundGrading) -> Report:
+        """Wait for a report that has the result of this test. It is empty if the grader could not be started."""
         try:
-            is_untouched = book.lesson.original is not None and book.text in book.lesson.blanks
-            report = grade(book, selected=tests, omitted_runs="all" if is_untouched else "unwritten")
-            report = report.own_work()  # This removes the points for exercises that the library's code has solved.
+            return grading.report_with(_id_in_grader(item))
         except BadInput as error:
             pytest.exit(str(error), ExitCode.BAD_INPUT)
         except GraderFailed as error:
             self._note_inconclusive(str(error))
             return Report(lesson="", submission="", results=())
-        for result in report.results:
-            if result.status == "unjudged":
-                self._note_inconclusive(result.message)
-        return report
+
+    def _copy_result(self, test_report: pytest.TestReport, item: pytest.Item) -> None:
+        """Copy the result of a test from the grader's report into pytest's `test_report`, which begins as passed."""
+        tested = self.lessons[item.path]
+        result = tested.result_of(item)
+        if result is None:
+            _mark_skipped(test_report, item, tr("not judged"))
+            return
+        if result.status == "unjudged":
+            self._note_inconclusive(result.message)
+        assert tested.grading is not None
+        if _fails_the_grading(result, tested.grading.tests):
+            test_report.outcome = "failed"
+            test_report.longrepr = runnable(result.message)
+        elif result.status != "pass":
+            _mark_skipped(test_report, item, result.message)
+        test_report.duration = result.duration
+        test_report.user_properties = [("earned", result.earned)]
+        if result.printed:
+            test_report.sections = [("Captured stdout call", result.printed)]
 
     @pytest.hookimpl(wrapper=True)
     def pytest_runtest_makereport(self, item: pytest.Item, call: pytest.CallInfo[None]) -> ReportWrapper:
@@ -237,16 +272,40 @@ class PlainRun:
 
     # -- the end -----------------------------------------------------------------------------------------------------
 
+    @pytest.hookimpl(tryfirst=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """Set the exit code, and sort the selected tests that count by their lessons."""
+        """End the gradings, sort the selected tests that count by their lessons, and set the exit code."""
+        for tested in self.lessons.values():
+            _end_grading(tested)
+        for item in getattr(session, "items", ()):  # The attribute may be missing if pytest stops early.
+            if self._counts_for_lesson(item):
+                self.lessons[item.path].tests.append(self.ledger.graded_tests[item.nodeid])
+                self._revise_result(item)
         is_all_left_out = self.ledger.left_out and session.exitstatus == pytest.ExitCode.NO_TESTS_COLLECTED
         if not self._is_conclusive or is_all_left_out:
             session.exitstatus = ExitCode.INCONCLUSIVE
         if session.shouldfail:
             self.notes.append(tr(STOPPED))
-        for item in getattr(session, "items", ()):  # The attribute may be missing if pytest stops early.
-            if self._counts_for_lesson(item):
-                self.lessons[item.path].tests.append(self.ledger.graded_tests[item.nodeid])
+
+    def _revise_result(self, item: pytest.Item) -> None:
+        """A later test of a project can halve or cancel the points of one that pytest has already printed."""
+        tested = self.lessons[item.path]
+        test_report = tested.outcomes.get(_id_in_grader(item))
+        result = tested.result_of(item)
+        if test_report is not None and result is not None:
+            self._copy_result(test_report, item)
+            self.ledger.earned[item.nodeid] = result.earned
+
+
+def _end_grading(tested: TestedLesson) -> None:
+    """If pytest has stopped in a project, how far the later stages have come is a matter of chance. Forget them."""
+    if tested.grading is None:
+        return
+    tested.grading.end()
+    if tested.report is not None and tested.book is not None and tested.book.lesson.is_project:
+        reached = {result.exercise for result in tested.report.results if result.id in tested.outcomes}
+        results = tuple(result for result in tested.report.results if result.exercise in reached)
+        tested.report = replace(tested.report, results=results)
 
 
 def _import_tests(tests: pytest.Module) -> ModuleType | str:
@@ -273,29 +332,11 @@ def _merged_tests(lesson_tests: ModuleType, student_tests: ModuleType) -> Module
     return merged
 
 
-def _copy_result(test_report: pytest.TestReport, item: pytest.Item, report: Report) -> None:
-    """Copy the result of a test from the grader's `report` into pytest's `test_report`, which begins as passed."""
-    matches = [result for result in report.results if result.id == _id_in_grader(item)]
-    if not matches:
-        _mark_skipped(test_report, item, tr("not judged"))
-        return
-    result = matches[0]
-    if _fails_the_grading(result, report):
-        test_report.outcome = "failed"
-        test_report.longrepr = runnable(result.message)
-    elif result.status != "pass":
-        _mark_skipped(test_report, item, result.message)
-    test_report.duration = result.duration
-    test_report.user_properties = [("earned", result.earned)]
-    if result.printed:
-        test_report.sections = [("Captured stdout call", result.printed)]
-
-
-def _fails_the_grading(result: Result, report: Report) -> bool:
+def _fails_the_grading(result: Result, selected: Sequence[CollectedTest]) -> bool:
     """Whether this result makes `grade` fail. A project's optional test does so only if no required test was run."""
     if result.status in ("pass", "absent", "unjudged"):
         return False
-    ran_only_optional_stages = all(other.extra for other in report.results)
+    ran_only_optional_stages = all(test["extra"] for test in selected)
     return not result.is_optional or ran_only_optional_stages
 
 
@@ -312,7 +353,6 @@ def _id_in_grader(item: pytest.Item) -> str:
 def _is_debugged(config: pytest.Config, exercise: Path) -> bool:
     """Whether the student wants to stop in a debugger, or to see at once what the code prints (``pytest -s``)."""
     asks_for_pdb = config.getoption("usepdb", False) or config.getoption("trace", False)
-    is_in_debugger = sys.gettrace() is not None or "pydevd" in sys.modules  # pydevd is the debugger of many editors.
     has_breakpoint = DEBUGS.search(read_text(exercise, "replace"))
     shows_output = config.getoption("capture", None) == "no"
-    return bool(asks_for_pdb or is_in_debugger or has_breakpoint or shows_output)
+    return bool(asks_for_pdb or is_in_debugger() or has_breakpoint or shows_output)

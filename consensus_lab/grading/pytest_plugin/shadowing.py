@@ -17,8 +17,14 @@ class LessonFinder(FileFinder):
         return None if fullname in RESERVED_NAMES else super().find_spec(fullname, target)
 
 
-def prevent_shadowing() -> None:
-    """Call this while pytest loads a lesson's conftest.py, when that lesson's folder is first on the path."""
+def is_loading_a_lesson() -> bool:
+    """Whether a lesson's folder is first on the import path, as it is while pytest loads that lesson's conftest.py."""
     folder = sys.path[0]
-    if folder and os.path.isfile(os.path.join(folder, "exercise.py")):
+    return bool(folder) and os.path.isfile(os.path.join(folder, "exercise.py"))
+
+
+def prevent_shadowing() -> None:
+    """Call this while pytest loads a lesson's conftest.py."""
+    if is_loading_a_lesson():
+        folder = sys.path[0]
         sys.path_importer_cache[folder] = LessonFinder(folder, (SourceFileLoader, SOURCE_SUFFIXES))

@@ -12,6 +12,7 @@ import re
 import secrets
 import subprocess
 import tempfile
+import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress
@@ -21,7 +22,7 @@ from pathlib import Path
 from typing import Protocol
 
 from consensus_lab.grading.credit.signed_log import Orders, signed_events
-from consensus_lab.grading.runner.events import Ending, Events
+from consensus_lab.grading.runner.events import STOPPED, Ending, Events
 from consensus_lab.grading.runner.launcher import surroundings
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import python_command
@@ -33,7 +34,8 @@ from consensus_lab.scenarios.user_files import read_at_most
 PLUGIN = "consensus_lab.grading.pytest_plugin"
 SILENCE = 600.0
 """The seconds without a new log entry after which a process is given up. Only a very busy machine is that slow."""
-SLICES = 50  # into which each second of waiting for a process is divided
+LOOK_INTERVAL = 0.2  # the seconds between two looks at the log of a running process
+SLICES = 20  # into which each such interval is divided
 MOST_BYTES = 32 << 20  # At most 32 MiB are read of any file that the process writes.
 KILLED_CODE = -9  # the return code of a process that SIGKILL has ended
 KILLED = "the system killed the process in which it ran; is there enough memory?"
@@ -42,9 +44,12 @@ EXITED = "it ended the process in which it ran; does it call exit?"
 NOT_RUN = "it was not run: an earlier test ended the process in which it ran"
 TIME_IS_UP = "it was not run: the time limit for the whole lesson had already been reached"
 NOT_BEGUN = "not judged: pytest ended before the first test ({output})"
-STOPPED = "grading was stopped before this test finished"
 FRAME = re.compile(r'\s*File "(?P<file>.*)", line (?P<line>\d+) in (?P<rule>\w+)')
 """Matches one line of a stack as `faulthandler` writes it."""
+
+
+class GradingStopped(Exception):
+    """Another thread has asked for the end of this grading."""
 
 
 class Running(Protocol):
@@ -73,10 +78,15 @@ class ChildProcesses:
     name: str  # the name of the file of tests
     text: str  # its contents
     deadline: float = math.inf  # a value of `time.monotonic`
-    tell: Callable[[Events], None] | None = None  # receives the results so far, at most once a second
+    tell: Callable[[Events], None] | None = None  # receives the results so far, whenever the log has grown
+    stop: threading.Event = field(default_factory=threading.Event)  # Once it is set, `run` raises GradingStopped.
     events: Events = field(default_factory=Events)  # the tests and their results, from the logs of all processes
     output: str = ""  # what the last process printed
     _retried: set[str] = field(default_factory=set)  # the tests that could not be judged at their first attempt
+
+    def like(self, book: Workbook, orders: Orders) -> ChildProcesses:
+        """New processes that run the same tests in the same way, but on this file and with these orders."""
+        return ChildProcesses(book, orders, self.start, self.name, self.text, self.deadline, stop=self.stop)
 
     def run(self) -> Events:
         """Start processes until every test has a result. If pytest could not start, the events list no tests."""
@@ -179,7 +189,7 @@ class ChildProcesses:
         log_size = 0
         last_growth = time.monotonic()
         while time.monotonic() <= min(last_growth + SILENCE, self.deadline):
-            if _exits_within_a_second(process):
+            if self._exits_soon(process):
                 return True
             logged = _read(log)
             if len(logged) == log_size:
@@ -192,6 +202,16 @@ class ChildProcesses:
                 so_far.read(signed_events(logged, key))
                 so_far.end(so_far.unfinished, Ending("unjudged", tr(STOPPED)))
                 self.tell(so_far)
+        return False
+
+    def _exits_soon(self, process: Running) -> bool:
+        """Wait in many short slices, because during a long wait `Popen` looks at its process only every 50 ms."""
+        for _ in range(SLICES):
+            if self.stop.is_set():
+                raise GradingStopped
+            with suppress(subprocess.TimeoutExpired):
+                process.wait(timeout=LOOK_INTERVAL / SLICES)
+                return True
         return False
 
     def _fail_or_retry(self, test: str, ending: Ending) -> None:
@@ -242,15 +262,6 @@ def lab_options(arguments: list[str]) -> dict[str, str]:
             option, _, value = argument.removeprefix("--").partition("=")
             options[option.replace("-", "_")] = value
     return options
-
-
-def _exits_within_a_second(process: Running) -> bool:
-    """Wait in many short slices, because during a long wait `Popen` looks at its process only every 50 ms."""
-    for _ in range(SLICES):
-        with suppress(subprocess.TimeoutExpired):
-            process.wait(timeout=1 / SLICES)
-            return True
-    return False
 
 
 @contextmanager

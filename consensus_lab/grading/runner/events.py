@@ -4,14 +4,17 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from itertools import groupby
 from typing import Any, TypedDict
 
 from consensus_lab.grading.failure import failure_from_json
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Result
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import comparison_from_json
+
+STOPPED = "grading was stopped before this test finished"
 
 
 class CollectedTest(TypedDict):
@@ -66,6 +69,7 @@ class Events:
     left_out: list[str] = field(default_factory=list)  # a sentence for each test that cannot be run here
     warnings: list[str] = field(default_factory=list)
     offered: dict[str, list[float]] = field(default_factory=dict)  # by exercise: [attainable points, left-out points]
+    positions: dict[str, int] = field(default_factory=dict)  # by id: a test's place among all of its exercise
     has_tests: bool | None = None  # whether the file has any; None if pytest did not get that far
     import_error: str = ""  # the line and the error that ended the import of the tests
     interrupted: str | None = None  # the test that had begun when the last log ended
@@ -85,6 +89,7 @@ class Events:
                     self.has_tests = has_tests
                     self.left_out = left_out
                     self.offered = offered
+                    self.positions = event["positions"]
                 case {"started": test}:
                     self.interrupted = test  # It stays set only if no "finished" follows.
                 case {"finished": test, "ending": ending}:
@@ -108,6 +113,7 @@ class Events:
         self.borrowed |= other.borrowed
         self.suspicious += other.suspicious
         self.offered |= other.offered
+        self.positions |= other.positions
         self.has_tests = self.has_tests or other.has_tests
         self.import_error = self.import_error or other.import_error
 
@@ -115,6 +121,14 @@ class Events:
         """Give these tests a result that the grader has decided, for example because their process has died."""
         for test in tests:
             self.ended[test] = ending
+
+    def without_doubtful_results(self) -> Events:
+        """A copy in which a failure is not judged yet if a control run, or a run without a broken line, may undo it."""
+        ended = {}
+        for test, ending in self.ended.items():
+            is_doubtful = ending.suspect or ending.unloadable
+            ended[test] = Ending("unjudged", tr(STOPPED)) if is_doubtful else ending
+        return replace(self, ended=ended)
 
     @property
     def processor_time(self) -> float:
@@ -153,15 +167,16 @@ def results_of(lesson: Lesson, runs: Iterable[Events]) -> Iterator[Result]:
     what is wrong. They keep their numbers.
     """
     exercise_numbers = {exercise.name: exercise.number for exercise in lesson.exercises}
-    tests_seen: Counter[str] = Counter()  # by exercise
+    last_position: Counter[str] = Counter()  # by exercise
     for events in runs:
         results = []
         for entry in events.collected:
             name = entry["exercise"]
             if name not in exercise_numbers:  # A teacher's tests may have a class that is no exercise of the lesson.
                 exercise_numbers[name] = len(exercise_numbers) + 1
-            tests_seen[name] += 1
-            number = f"{exercise_numbers[name]}.{tests_seen[name]}"
+            # A test keeps its number if earlier ones were not selected. Hidden tests are numbered after the others.
+            last_position[name] = max(last_position[name] + 1, events.positions.get(entry["id"], 0))
+            number = f"{exercise_numbers[name]}.{last_position[name]}"
             results.append(_result_of(entry, number, events.ended[entry["id"]], lesson.is_project))
         if lesson.is_project:  # The tests of a stage build on each other, so they keep their order.
             yield from results

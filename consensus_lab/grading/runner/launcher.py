@@ -1,15 +1,18 @@
 """Starts the processes in which tests run.
 
-This module imports almost nothing, so `consensus-lab grade` can start such a process before it has imported the rest of
-the grader. Each of the two processes needs some tenths of a second for its imports, and they then do them side by side.
+This module imports almost nothing, so `consensus-lab grade` and plain pytest can start such a process before they have
+imported the rest of the grader. Each of the two processes needs some tenths of a second for its imports, and they then
+do them side by side.
 """
 
 from __future__ import annotations
 
+import json
 import os
 import subprocess
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
+from pathlib import Path
 from typing import NamedTuple
 
 from consensus_lab.installation import python_command
@@ -23,6 +26,10 @@ class EarlyProcess(NamedTuple):
 
     process: subprocess.Popen[bytes]
     environment: dict[str, str]  # the variables with which it was started
+
+    def expect(self, tests: Path) -> None:
+        """Let the process import what this file of tests needs, while the caller is busy with other things."""
+        send_line(self.process, {"tests": str(tests)})
 
 
 @contextmanager
@@ -42,6 +49,13 @@ def start_warm_process(*arguments: str) -> subprocess.Popen[bytes]:
     return start_group(command, bufsize=0, env=surroundings(), stdin=pipe, stdout=pipe, stderr=subprocess.DEVNULL)
 
 
+def send_line(process: subprocess.Popen[bytes], value: object) -> None:
+    """Send a value to a warm process, as a line of JSON."""
+    assert process.stdin is not None
+    with suppress(OSError):  # The process has died, and the caller will see that it has ended.
+        process.stdin.write(json.dumps(value).encode() + b"\n")
+
+
 def end_warm_process(process: subprocess.Popen[bytes]) -> None:
     """Kill a warm process and close its pipes, unless this function has already done so."""
     assert process.stdout is not None
@@ -55,6 +69,7 @@ def surroundings() -> dict[str, str]:
     inherited = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
     return inherited | {
         "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1",
+        "HYPOTHESIS_NO_PLUGINS": "1",  # `grading.promises` sets this here too, perhaps after an early start.
         "PYTHONHASHSEED": "0",  # A rule that iterates over a set must get the same marks each time.
         "PYTHONUTF8": "1",
     }

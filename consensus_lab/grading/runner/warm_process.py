@@ -7,7 +7,7 @@ or of a teacher's own lesson, so each run reads those files anew.
 
 For each run, the warm process reads a line of JSON from its standard input: [pytest's arguments, the file for the
 output, the working folder]. It answers with the process id of the fork, as in `<forked 14298>`, and later with its exit
-code, as in `<ended 0>`.
+code, as in `<ended 0>`. A process that was started early may first get the line {"tests": the file that it will run}.
 
 Windows has no fork, and on macOS it is not safe. There a spare process does the imports in the background, and serves a
 single run itself. Then the next spare is started.
@@ -36,7 +36,14 @@ from typing import IO, NoReturn
 
 from consensus_lab.grading.runner.child_process import Running, Start, started
 from consensus_lab.grading.runner.imports import import_for, stop_caching_bytecode
-from consensus_lab.grading.runner.launcher import ONCE, EarlyProcess, end_warm_process, start_warm_process, surroundings
+from consensus_lab.grading.runner.launcher import (
+    ONCE,
+    EarlyProcess,
+    end_warm_process,
+    send_line,
+    start_warm_process,
+    surroundings,
+)
 from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.descriptor import built_in
 
@@ -122,15 +129,12 @@ def _start_warm_process(tests: Path, folder: Path) -> subprocess.Popen[bytes]:
 
 def _send_request(process: subprocess.Popen[bytes], command: list[str], output: Path) -> None:
     """Send the arguments of ``python -m pytest ...`` to a warm process."""
-    assert process.stdin is not None
     pytest_arguments = command[command.index("pytest") + 1 :]
     try:
         folder = os.getcwd()
     except OSError:  # The working folder has been deleted.
         folder = os.curdir
-    request = json.dumps([pytest_arguments, str(output), folder])
-    with suppress(OSError):  # The process has died, and the caller will see that it has ended.
-        process.stdin.write(request.encode() + b"\n")
+    send_line(process, [pytest_arguments, str(output), folder])
 
 
 class WarmProcess:
@@ -268,8 +272,6 @@ def main(arguments: list[str]) -> None:
             import_module(READY_SESSION).get_ready(tests, own_folder)
     else:
         import_pytest()
-    gc.freeze()  # Later garbage collections need not visit all that was imported.
-    gc.enable()
     _serve_requests(once=ONCE in arguments)
     if paths:
         shutil.rmtree(own_folder, ignore_errors=True)  # The input has ended, so the grader may have been killed.
@@ -277,8 +279,13 @@ def main(arguments: list[str]) -> None:
 
 def _serve_requests(*, once: bool) -> None:
     """Run pytest for each line of the standard input."""
-    for request in sys.stdin:
-        arguments, output, folder = json.loads(request)
+    for request in map(json.loads, sys.stdin):
+        if isinstance(request, dict):
+            import_for(Path(request["tests"]))
+            continue
+        gc.freeze()  # Later garbage collections need not visit all that was imported.
+        gc.enable()
+        arguments, output, folder = request
         if once:
             run_pytest(arguments, output, folder)  # It does not return.
         pid = os.fork()

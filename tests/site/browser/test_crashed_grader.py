@@ -8,7 +8,7 @@ from consensus_lab.site.browser.grading.verdicts import verdict
 
 TEST = {"id": "a", "name": "It waits", "exercise": "WaitingCaller", "title": "", "points": 1.0, "rubric": ""}
 TEST |= {"hidden": False, "extra": False, "file": "test_exercise.py", "line": 1}
-LOG = [{"collected": [TEST], "has_tests": True, "left_out": [], "offered": {}}, {"started": "a"}]
+LOG = [{"collected": [TEST], "has_tests": True, "left_out": [], "offered": {}, "positions": {}}, {"started": "a"}]
 CRASH = {"log": LOG, "traces": {}, "returncode": -9}
 
 
