@@ -83,9 +83,10 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     other.click(".step-elsewhere")
     until(lambda: card.all("code-editor:focus-within"))
 
-    card.write(f"{INQUIRE}    while True:\n        pass")
+    card.write(f"{INQUIRE}    while True:\n        print('hello')")
     ActionChains(newcomer).key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
     assert "a loop that never ends" in card.verdict
+    assert card.read(".step-prints pre").endswith("hello")
 
     card.write(f"{INQUIRE}    # later\n    raise NotImplementedError")
     until(lambda: Place(newcomer, ".step-rules").read("li:nth-child(2)").endswith("The library's"))
@@ -101,13 +102,6 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
     assert "2 print(" in " ".join(card.find(".step-failed svg").get_property("textContent").split())
     assert "on your rule" not in card.read(".step-result")
     assert "it fails a test" in Place(newcomer, ".step-rules").read("li:nth-child(2)")
-
-
-def see_what_an_endless_loop_prints(card: StepOnPage) -> None:
-    signature = card.text.partition(":\n")[0]
-    card.write(f"{signature}:\n    while True:\n        print('hello')\n")
-    assert "a loop that never ends" in card.run()
-    assert card.read(".step-prints pre").endswith("hello")
 
 
 def run_it_until_it_breaks(card: StepOnPage) -> None:
