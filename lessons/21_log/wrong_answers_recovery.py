@@ -190,6 +190,24 @@ class KeepsTheDiffInMemory(Server):
                 self.restore(record)
 
 
+@bug("Leader")
+class KeepsItsTailAfterAnEmptyDiff(Server):
+    """truncates its history only if the Diff has entries, and lacks the checks of
+    stage 3, which would notice the stale tail
+    """
+
+    def catch_up(self, diff, ctx):
+        truncation, *entries = diff.records
+        if entries or not isinstance(truncation, Truncate):
+            super().catch_up(diff, ctx)
+
+    def is_meant(self, news, ctx):
+        return self.expects(Phase.SYNCHRONISATION, ctx)
+
+    def is_in_step(self, fits, ctx):
+        return self.expects(Phase.BROADCAST, ctx)
+
+
 @bug("Crashes")
 class WritesTheEpochFirst(Server):
     """the epoch is on disk before the history that belongs to it"""

@@ -127,7 +127,7 @@ class Server(Process):
     phase: Phase = Phase.DISCOVERY
     promised: dict = field(default_factory=dict)
     followers: set = field(default_factory=set)
-    epoch: int = 1
+    epoch: int = 0 if HAS_EPOCHS else 1
     accepted_epoch: int = 0
     current_epoch: int = 0
     infos: dict = field(default_factory=dict)
@@ -214,7 +214,7 @@ class Server(Process):
             ctx.reply(Commit(self.epoch, self.delivered))
         self.acked[ctx.sender] = ack.index
         self.alive.add(ctx.sender)
-        if self.is_quorum(self.alive):
+        if self.is_quorum(self.alive) or not HAS_RIVALS:
             self.waited = 0
             self.alive = set()
         holders = [other for other, index in self.acked.items() if index >= ack.index]
@@ -245,13 +245,14 @@ class Server(Process):
         self.leader = leader
         self.waited = 0
         self.ranks = {}
-        self.acked = {}
-        self.alive = set()
         self.phase = Phase.DISCOVERY
-        self.promised = {}
-        self.followers = set()
-        self.infos = {}
-        self.epoch = 0 if HAS_EPOCHS else 1
+        if REJOINS:
+            self.acked = {}
+            self.alive = set()
+            self.promised = {}
+            self.followers = set()
+            self.infos = {}
+            self.epoch = 0
 
     @upon(Start)
     @upon(Recovered)
