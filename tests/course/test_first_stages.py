@@ -1,5 +1,6 @@
 """A project opens with what its first stage needs, and each passed stage leads to the next one's section."""
 
+import re
 from pathlib import Path
 
 import pytest
@@ -231,6 +232,30 @@ def test_each_stage_has_a_section_and_an_anchor(project: Lesson, language: str):
         for stage in project.exercises:
             assert Reading.of_stage(project, stage) is not None
             assert text.count(f'id="stage-{stage.number}"') == 1
+
+
+@pytest.mark.parametrize(
+    ("file", "main_word", "further_word"), [("README.md", "main", "further"), ("README.zh.md", "主要", "深入")]
+)
+@pytest.mark.parametrize("project", PROJECTS, ids=lambda lesson: lesson.name)
+def test_a_handout_numbers_and_marks_the_stages_as_the_tests_do(
+    project: Lesson, file: str, main_word: str, further_word: str
+):
+    handout = project.read(file)
+    rows = re.findall(r"^\| (\d) \| `(\w+)` \| (\w+) \|", handout, re.MULTILINE)
+    assert rows == [
+        (str(stage.number), stage.name, further_word if stage.extra else main_word) for stage in project.exercises
+    ]
+    assert re.search(r"\*\*(Begin with stage 1|请从第 1 阶段开始)", handout.partition("\n### 1. ")[0])
+
+
+@pytest.mark.parametrize("stage", [2, 3])
+def test_the_parts_of_a_stage_have_the_titles_of_its_tests_in_their_order(stage: int):
+    lesson = find_lesson("log")
+    source = lesson.read("test_exercise.py").split("\n@stage")[stage]
+    tests = re.findall(r'def test_(\w+)\(.*\n(?: +"""(.*)""")?', source)
+    titles = [docstring or name.replace("_", " ").capitalize() for name, docstring in tests]
+    assert [part.title for part in parts_of(lesson.exercise(stage), lesson.read("README.md"))] == titles
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
