@@ -48,7 +48,15 @@ from consensus_lab.work.opening import (
     open_workbooks,
     workbook_of,
 )
-from consensus_lab.work.packs import ANSWERS, ancestors_of_a_copy, files_of, name_of_pack, pack, pack_lessons
+from consensus_lab.work.packs import (
+    ANSWERS,
+    ancestors_of_a_copy,
+    files_of,
+    name_in_pack,
+    name_of_pack,
+    pack,
+    pack_lessons,
+)
 from consensus_lab.work.reader import opened
 from consensus_lab.work.rivals import (
     Rivals,
@@ -290,7 +298,7 @@ def _further_lines(rivals: Rivals) -> Iterator[str]:
 
 def _pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     """`source` is the argument that has named the work. Raises BadInput."""
-    file = _write_pack(name_of_pack(student, book.lesson.name), pack(book, student), source, [book])
+    file = _write_pack(name_of_pack(student, name_in_pack(book)), pack(book, student), source, [book])
     with _extracted(file) as folder:
         packed = Workbook(book.lesson, folder / ANSWERS)
         warnings = [*_warnings_on(book, packed), *left_out_of_lesson(book, packed, Folders.of_user())]
@@ -313,15 +321,16 @@ def _pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, 
     if not written:
         print_lines(*left_out_of_course({}, {}, folders))
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))
-    file = _write_pack(name_of_pack(student), _pack_of(written, student), source, written.values())
+    names = {name: name_in_pack(book) for name, book in written.items()}
+    file = _write_pack(name_of_pack(student), _pack_of(written, names, student), source, written.values())
     with _extracted(file) as folder:
-        packed = {name: Workbook(book.lesson, folder / name / ANSWERS) for name, book in written.items()}
+        packed = {name: Workbook(book.lesson, folder / names[name] / ANSWERS) for name, book in written.items()}
         reports = grade_assignment(assignment, packed) if assignment else []
         if assignment:  # The new verdicts belong in the student's folders, and in the pack for another computer.
             for name, book in written.items():
                 take_progress(book, packed[name])
                 folders.known.note_grading(book)
-            _write_pack(file.name, _pack_of(packed, student), "", packed.values())
+            _write_pack(file.name, _pack_of(packed, names, student), "", packed.values())
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
         left_out = list(left_out_of_course(written, packed, folders))
         click.echo(tr("{file} has this work of yours:", file=file))
@@ -340,8 +349,8 @@ def _pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, 
     click.echo(tr("Hand in this one file: {file}", file=file))
 
 
-def _pack_of(books: Mapping[str, Workbook], student: str) -> bytes:
-    return pack_lessons({name: files_of(book) for name, book in books.items()}, student)
+def _pack_of(books: Mapping[str, Workbook], names: Mapping[str, str], student: str) -> bytes:
+    return pack_lessons({names[name]: files_of(book) for name, book in books.items()}, student)
 
 
 def _origin_lines(books: Mapping[str, Workbook], source: str) -> list[str]:
@@ -379,7 +388,7 @@ def _write_pack(name: str, data: bytes, source: str, books: Iterable[Workbook]) 
 
 def _was_packed_from(books: Iterable[Workbook], file: Path) -> bool:
     """Whether these copies continue all that a pack has. The site and other computers give theirs the same name."""
-    ancestors = {book.lesson.name: ancestors_of_a_copy(book) for book in books}
+    ancestors = {name_in_pack(book): ancestors_of_a_copy(book) for book in books}
     with suppress(BadInput), opened(file) as earlier:
         texts = {each.lesson: read_text(each.file, "replace") for each in earlier.answers}
         return all(ancestor_with({ANSWERS: texts[name]}, ancestors.get(name, ())) for name in earlier.main_lessons)

@@ -11,7 +11,6 @@ import hashlib
 import os
 import re
 import time
-import tomllib
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
@@ -35,6 +34,7 @@ from consensus_lab.grading.projects.used_files import companions, handed_in_as, 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
+from consensus_lab.language.toml_text import parsed_toml
 from consensus_lab.migrations import template_imports
 from consensus_lab.migrations.guessed_encodings import FORMER_READERS
 from consensus_lab.scenarios import remembered
@@ -756,7 +756,7 @@ def _codec_of(data: bytes) -> str:
 def _exercises_of_steps(lesson: Lesson) -> list[str]:
     """The names of the exercises that a lesson's steps have, in order. The package `steps` reports a faulty file."""
     try:
-        steps = tomllib.loads(lesson.read(STEPS))["step"]
+        steps = parsed_toml(lesson.read(STEPS))["step"]
         main_steps_first = sorted(steps, key=lambda step: bool(step.get("further")))
         return list(dict.fromkeys(step["exercise"] for step in main_steps_first if "exercise" in step))
     except ValueError, LookupError, TypeError, AttributeError:

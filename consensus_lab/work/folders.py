@@ -243,7 +243,8 @@ class Folders:
     def is_only_graded(self, book: Workbook) -> bool:
         """Whether nothing but a grading tells us that this file may be the learner's."""
         choice = self.known.choice_among(book.lesson)
-        if choice is not None and choice.taken == book.exercise.resolve():
+        is_chosen = choice is not None and choice.taken == book.exercise.resolve()
+        if is_chosen or not self.known.entry_of(book.exercise).lesson:
             return False
         own = self.find(book.lesson)
         if own is not None and own.exercise.resolve() == book.exercise.resolve():

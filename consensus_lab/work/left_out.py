@@ -9,9 +9,11 @@ from pathlib import Path
 
 from consensus_lab.grading.lessons import Lesson, course
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.packs import former_name_of
 from consensus_lab.work.rivals import lost_work, results_now
 
 MOST_IN_FULL = 6
@@ -28,6 +30,7 @@ ONE_FILE = (
     "A pack has one file for each lesson. To pack another one instead, add --take FILE. To hand in answers from both, "
     "copy them into one file."
 )
+RENAMED = "{file} is not in the pack. Give its folder the name {lesson} again, and pack once more."
 NOT_INSTALLED = (
     "{file} has earned points, but is not in the pack, because its lesson is not installed. To hand it in: "
     'consensus-lab learn pack {folder} "Your Name"'
@@ -48,6 +51,18 @@ def left_out_of_course(
             sentence = NOT_INSTALLED if os.path.isfile(file) else GONE
             not_installed[file] = tr(sentence, file=shown, folder=_typed(shown))
     yield from _shortened(not_installed)
+    yield from _on_renamed_lessons(list(lessons.values()))
+
+
+def _on_renamed_lessons(lessons: Sequence[Lesson]) -> Iterator[str]:
+    """After `make`, a lesson is no longer installed if its folder in lessons/ has got a name without a number."""
+    installed = {lesson.folder for lesson in lessons if not lesson.own}
+    for home in {folder.parent for folder in installed}:
+        for file in sorted(home.glob("*/exercise.py")):
+            with suppress(BadInput):
+                name = "" if file.parent in installed else former_name_of(file)
+                if name:
+                    yield tr(RENAMED, file=relative_to_cwd(file), lesson=name)
 
 
 def left_out_of_lesson(book: Workbook, packed: Workbook, folders: Folders) -> list[str]:

@@ -19,6 +19,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from consensus_lab.grading.lessons import named_in
+from consensus_lab.grading.originals import original_file
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_checksum
 from consensus_lab.language.bad_input import BadInput
@@ -58,9 +59,26 @@ def name_of_pack(student: str, contents: str = "consensus-lab") -> str:
     return f"{safe_name}-{contents}.zip" if safe_name else ""
 
 
+def name_in_pack(book: Workbook) -> str:
+    """The name under which the teacher knows a file's lesson. Raises BadInput.
+
+    After `make`, the lessons are read from lessons/, so a student who renames a folder there renames its lesson.
+    """
+    if book.is_template and book.lesson.lacks_original:
+        return former_name_of(book.exercise.resolve()) or book.lesson.name
+    return book.lesson.name
+
+
+def former_name_of(template: Path) -> str:
+    """The lesson that a file in a lessons/ names, if that lesson's own folder is gone. Raises BadInput."""
+    name = named_in(template)
+    folder = template.parents[1] / name
+    return name if name and original_file(folder).is_file() and not folder.exists() else ""
+
+
 def pack(book: Workbook, student: str) -> bytes:
     """Pack the answers to one lesson, and return the bytes of the zip file. Raises BadInput."""
-    about = {"version": ONE_LESSON, "lesson": book.lesson.name, "passed": sorted(book.passed)}
+    about = {"version": ONE_LESSON, "lesson": name_in_pack(book), "passed": sorted(book.passed)}
     return _zipped(files_of(book), student, about)
 
 
@@ -74,7 +92,7 @@ def answers_in(book: Workbook) -> Files:
     """The student's file, and the other files that are graded with it. Raises BadInput."""
     paths = companions(book.lesson, book.exercise) | {ANSWERS: book.exercise}
     files = {name: read_whole(path, MOST_CHARACTERS) for name, path in paths.items()}
-    if named_in(book.exercise) != book.lesson.name:
+    if named_in(book.exercise) != name_in_pack(book):
         # The student has removed or changed the lesson's name at the top. Add it, because the grader may need it.
         first_line = f"# Lesson {book.lesson.name}: named by 'learn pack'\n"
         if line_with_stray_byte(files[ANSWERS]):  # The teacher needs those bytes to convert the file.

@@ -230,7 +230,9 @@ class Search:
         best = max(candidates, key=self._how_far)
         if not best.is_own_copy:
             # A fresh backup is the later file, but must not take over from the copy that it was made of.
-            for own in (each for each in candidates if each.is_own_copy and each.is_written):
+            is_renamed = best in self._renamed
+            originals = [each for each in candidates if each.is_own_copy or (each.is_template and is_renamed)]
+            for own in (each for each in originals if each.is_written):
                 with suppress(BadInput):
                     if best.is_written and not answers_only_in(best.book, own.book):
                         return own.book

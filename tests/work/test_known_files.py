@@ -1,5 +1,6 @@
 """Which file a lesson's name leads to, and what a pack says about all the others."""
 
+import errno
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab import whole_files
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
@@ -404,3 +406,24 @@ def test_a_class_that_has_moved_into_a_module_is_an_answer():
     book.exercise.with_name("mine.py").write_text(PING.read("solution.py"), "utf-8")
     pack()
     assert packed(PING, "mine.py") == PING.read("solution.py")
+
+
+# -- a full disk -------------------------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("failing", ["exercise-1.py", ".exercise.py"], ids=["the backup", "the blank"])
+def test_a_reset_on_a_full_disk_keeps_the_answers_and_their_passes_and_leaves_no_empty_file(failing, monkeypatch):
+    book = solved(Path(PAXOS.name), FIRST)
+    text = book.text
+    write = whole_files._write
+
+    def write_until_full(path, content):
+        if failing in path.name:
+            path.touch()
+            raise OSError(errno.ENOSPC, "No space left on device")
+        write(path, content)
+
+    monkeypatch.setattr(whole_files, "_write", write_until_full)
+    assert invoke("learn", "reset", "paxos", "--yes").exit_code == 2
+    assert (book.text, book.passed) == (text, {FIRST})
+    assert all(file.read_text("utf-8") == text for file in book.backups.iterdir())

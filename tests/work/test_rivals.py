@@ -203,6 +203,24 @@ def test_a_renamed_folder_in_lessons_is_packed(working_folder, has_its_name, mon
     assert packed(PING).endswith(text)
 
 
+def test_a_backup_in_lessons_does_not_take_over(monkeypatch):
+    folder = copy_lessons(Path("lessons")) / PING.name
+    shutil.copy(folder / "solution.py", folder / "exercise.py")
+    os.utime(folder / "exercise.py", (1, 1))
+    shutil.copytree(folder, "lessons/00_ping copy", copy_function=shutil.copy)
+    assert f"{PING.name}: {folder / 'exercise.py'}" in pack().output
+
+
+def test_a_lesson_that_was_renamed_in_an_editable_installation_keeps_its_name_or_is_named(home, monkeypatch):  # noqa: F811
+    lessons = copy_lessons(home / "course" / "lessons")
+    for name, new_name in ((PING.name, "00_ping_done"), ("12_locks", "locks done")):
+        shutil.copy(lessons / name / "solution.py", lessons / name / "exercise.py")
+        (lessons / name).rename(lessons / new_name)
+    monkeypatch.setattr("consensus_lab.grading.lessons.HOMES", (lessons,))
+    assert "Give its folder the name 12_locks again" in pack().output
+    assert packed(PING) == PING.read("solution.py")
+
+
 def test_untested_answers_in_the_lessons_of_a_graded_file_are_named_from_anywhere(home):  # noqa: F811
     lessons = copy_lessons(home / "course" / "lessons")
     for name in (PING.name, "03_paxos"):

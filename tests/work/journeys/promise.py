@@ -6,7 +6,7 @@ These rules keep it fair:
 - Points are owed for an answer in the file in which it earned them, for as long as it stays there. They follow a move,
   but not a copy, so a backup that was never graded is owed nothing.
 - Nobody can know where a file has gone, so until it is graded in its new place, a pack may name an old one. It may even
-  be silent, once another file has passed every exercise that the missing one had passed.
+  be silent, if the teacher gives the pack all the points that the missing file had earned.
 - If a folder is handed in, only the answers in that folder are owed.
 """
 
@@ -30,7 +30,6 @@ class GradedFile:
     path: Path
     points: dict[Answer, float] = field(default_factory=dict)
     old_places: list[Path] = field(default_factory=list)  # since it was last graded
-    passed: set[tuple[str, str]] = field(default_factory=set)  # at any time, so a reset takes nothing away
 
     @property
     def owed(self) -> dict[Answer, float]:
@@ -57,8 +56,6 @@ class Ledger:
             self._files.append(file)
         file.points[answer] = points
         file.old_places.clear()
-        # The other answers may have brought their verdicts along, from a template, an import or a copied folder.
-        file.passed.update(map(_task, answers_in(path)))
 
     def _file_at(self, path: Path) -> GradedFile | None:
         return next((file for file in self._files if file.path == path), None)
@@ -81,7 +78,7 @@ class Ledger:
                 if answer not in packed:
                     if self._is_named(file, said):
                         self.outcomes.add("named")
-                    elif not self._is_replaced(file, said):
+                    elif not _is_replaced(file, marks):
                         yield f"LEFT OUT: nothing names {shown}, which has {answer}"
                 elif marks.points.get(_task(answer), 0) >= points:
                     self.outcomes.add("handed in")
@@ -117,12 +114,10 @@ class Ledger:
                 spellings += [str(path), self._computer.shown(path)]
         return any(re.search(rf"(?<![\w/\\.-]){re.escape(path)}(?![\w/\\-])", said) for path in spellings)
 
-    def _is_replaced(self, file: GradedFile, said: str) -> bool:
-        """Two missing files cannot stand in for each other, unless the pack names one of them."""
-        if not file.old_places:
-            return False
-        others = [other for other in self._files if not other.old_places or self._is_named(other, said)]
-        return any(other.passed.issuperset(map(_task, file.owed)) for other in others)
+
+def _is_replaced(file: GradedFile, marks: Marks) -> bool:
+    has_all_points = all(marks.points.get(_task(answer), 0) >= points for answer, points in file.owed.items())
+    return bool(file.old_places) and has_all_points
 
 
 def answers_in_pack(pack: Path) -> set[Answer]:

@@ -15,6 +15,7 @@ from random import Random
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
+from consensus_lab.language.command_lines import words_of
 from tests.work.journeys import answers
 from tests.work.journeys.answers import EXERCISES, PING, PROJECT, WITH_STEPS, Answer, answers_below, answers_in
 from tests.work.journeys.computers import Computer, Course, Marks, Output, Teacher
@@ -327,6 +328,10 @@ class Student:
         pack = self._computer.cwd / f"{NAME}-consensus-lab.zip"
         said = self._lab("learn", "pack", "--all", *folder, NAME).text
         self._quote(said)
+        while "No pack was written" in said:  # The student takes the file that would count by itself.
+            first_command = next(line for line in said.splitlines() if " learn pack " in line)
+            said = self._lab("learn", "pack", *words_of(first_command.partition(" learn pack ")[2])).text
+            self._quote(said)
         # Once it is sent, it can't be taken for more work when the folder is handed in, too.
         sent = self._folder / f"sent{next(self._numbers)}" / pack.name
         if pack.exists():
