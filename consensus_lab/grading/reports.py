@@ -31,6 +31,7 @@ LATER_PARTS_HALVED = (
     "half their points."
 )
 SHORTCOMING = "A note on {exercise}, which costs no points: {sentence}"
+SHORTCOMING_BESIDE_A_FAILURE = "A note on {exercise}: {sentence}"
 FOUND_BY_EXTRA = "The extra stage {number} found this run, but the run does not depend on anything in that stage."
 CUT_SHORT = (
     "The extra stage {number} was cut short, so some of its runs were not judged. The project is not done until that "
@@ -169,10 +170,15 @@ class Report:
 
     @property
     def shortcoming_notes(self) -> list[str]:
-        """A line for each shortcoming, which names its exercise."""
+        """A line for each shortcoming, which names its exercise.
+
+        If code that the student has written fails a test, the shortcoming may be the cause, so it is not called free.
+        """
+        has_failure = any(result.status == "fail" and result.written and not result.hidden for result in self.results)
+        note = SHORTCOMING_BESIDE_A_FAILURE if has_failure else SHORTCOMING
         lines = []
         for name, sentences in self.shortcomings.items():
-            lines += [tr(SHORTCOMING, exercise=name, sentence=sentence) for sentence in sentences]
+            lines += [tr(note, exercise=name, sentence=sentence) for sentence in sentences]
         return lines
 
     @property

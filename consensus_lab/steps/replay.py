@@ -131,7 +131,7 @@ def _error_in_words(failure: BaseException | None) -> str:
     if failure is not None and getattr(failure.__cause__, "is_unrepeatable", False):
         sentence = (
             "There is no run to show, because your code acts differently each time that it runs, for example "
-            "because it reads a clock. That does not affect the tests."
+            "because it reads a clock."
         )
         raise Unrepeatable(tr(sentence))
     if not isinstance(failure, RuleFailed) or not isinstance(failure.process, RunsInnerCode) or not failure.__cause__:

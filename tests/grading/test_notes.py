@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.grading.authoring.lesson_check import with_solution
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.grading.reports import gradescope, own
+from consensus_lab.grading.reports import Report, Result, gradescope, own
 from tests.steps.own_lesson import edit, invoke
 from tests.steps.own_lesson import lesson as lesson
 
@@ -74,6 +74,14 @@ def test_every_report_has_the_note_unless_it_is_hidden_or_the_exercise_fails(wit
     assert f"A note on CountingServer, which costs no points: {NOTE}" in " ".join(graded.output.split())
     command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "-k", "any_number"]
     assert NOTE in subprocess.run(command, cwd=with_note.folder, capture_output=True, text=True, check=True).stdout
+
+
+def test_a_note_is_not_called_free_if_written_code_fails_elsewhere():
+    passed = Result("a", "It counts", "1.1", "Counter", "", 1, 1, "", False, "pass", "", shortcomings=(NOTE,))
+    failed = Result("b", "It leads", "2.1", "Leader", "", 1, 0, "", False, "fail", "Harm.")
+    assert Report("lesson", "file", (passed, failed)).shortcoming_notes == [f"A note on Counter: {NOTE}"]
+    for unrelated in (replace(failed, written=False), replace(failed, hidden=True)):
+        assert "costs no points" in Report("lesson", "file", (passed, unrelated)).shortcoming_notes[0]
 
 
 def test_a_solution_with_a_note_is_a_problem_of_its_lesson(with_note):

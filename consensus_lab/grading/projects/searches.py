@@ -32,7 +32,7 @@ COPIES = 8
 """So many equal messages may be in flight. With fewer, a server could not resend a message that is only delayed."""
 CUT_DOWN = (
     "The model checker could not finish its usual search of your protocol, so it ran a smaller one, without duplicated "
-    "messages and with at most one crash and one timeout. It found no fault there. This costs no points."
+    "messages and with at most one crash and one timeout. It found no fault there, so this test passes."
 )
 
 
@@ -103,7 +103,7 @@ def _what_was_left_out(verdict: Verdict) -> str:
     if verdict.stopped or verdict.progress.met_copies:
         return tr(
             "Your protocol has too many states for the model checker to try every schedule, so it tried the shortest "
-            "ones and found no fault in them. This costs no points."
+            "ones and found no fault in them. This test therefore passes."
         )
     reasons = " ".join(in_clauses(unjudged.why) for unjudged in verdict.unjudged)
-    return tr("The model checker could not judge your protocol, which costs no points: {reason}", reason=reasons)
+    return tr("This test passes, although the model checker could not judge your protocol: {reason}", reason=reasons)

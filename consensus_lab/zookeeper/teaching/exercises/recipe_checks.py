@@ -72,7 +72,7 @@ def every_schedule(recipe: Callable[..., Any], number: int = 2, *, expiries: int
         if not reason or any(variable.has_changed() for variable in variables):
             raise NotJudged(str(undecided)) from None
         # No schedule has failed, and earlier releases did not notice this change. So the answer keeps its points.
-        note = "The model checker could not judge your protocol, which costs no points: {reason}"
+        note = "This test passes, although the model checker could not judge your protocol: {reason}"
         notes.shortcomings.append(tr(note, reason=in_clauses(reason)))
         return
     tally.update(searches=1)  # The grader's summary counts what the answer has survived.

@@ -148,4 +148,4 @@ def test_only_a_plain_change_of_a_global_variable_costs_an_answer_its_points():
         every_schedule(write_alone, 1, store_kind=SharesItsWrites)
     notes.clear()
     every_schedule(write_alone, 1, store_kind=KeepsADiary)
-    assert "costs no points: store changes Diary.writes" in notes.shortcomings.pop()
+    assert "could not judge your protocol: store changes Diary.writes" in notes.shortcomings.pop()
