@@ -6,7 +6,7 @@ The lines of the student's code explain most, so everything else gives way to th
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from itertools import chain
 
 from consensus_lab.cli.grade_report import (
@@ -20,7 +20,16 @@ from consensus_lab.cli.grade_report import (
 )
 from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.reports import Result
-from consensus_lab.presentation.comparison import Comparison, PathLine, Section
+from consensus_lab.presentation.comparison import CodePath, PathLine, Section, abridged_heading
+
+ROWS_FOR_A_RUN = 6
+LEAST_LINES = 4
+LINES_BESIDE_A_REASON = 6
+"""Down to so many lines, a project's code gives way to the reason for which its step is suspected."""
+LINES_WITH_VALUES = 2
+"""So many of the most important lines keep their remarks for longest."""
+
+Draw = Callable[[tuple[PathLine, ...]], list[str]]
 
 
 def whole_failure(result: Result, width: int) -> list[str]:
@@ -44,10 +53,15 @@ def fitted_failure(result: Result, width: int, height: int) -> list[str]:
         rows = [*detail_rows, *panels, *parts.path]
         if len(rows) <= height:
             return rows
-    path_rows = _first_that_fits(_forms_of_path(picture, width), height)
+    path_rows = _fitted_path(picture.path, width, height)
     if not path_rows:
         return _fitted_details(details, width, height)
-    return [*_first_details(details, width, height - len(path_rows)), *path_rows]
+    room = height - len(path_rows)
+    if picture.is_whole_run:  # The end of a recipe's run says most, so its beginning alone is not worth showing.
+        if room >= ROWS_FOR_A_RUN:
+            return [*_fitted_details(details, width, room), *path_rows]
+        details = result.shown.beside_board()._replace(setting="", account=()).details
+    return [*_first_details(details, width, room), *path_rows]
 
 
 def _first_details(details: list[str], width: int, height: int) -> list[str]:
@@ -69,28 +83,59 @@ def _fitted_details(details: list[str], width: int, height: int) -> list[str]:
     return shortened_details(details, width, height) if height > 1 else []
 
 
-def _first_that_fits(forms: Iterator[list[str]], height: int) -> list[str]:
-    """The first form that fits, or else the last one."""
-    rows: list[str] = []
-    for rows in forms:
+def _fitted_lines(lines: Sequence[PathLine], draw: Draw, height: int, least_lines: int) -> list[str]:
+    """Draw the first form of these lines that fits, or else the lowest. A remark gives way only if that saves a row."""
+    rows = draw(tuple(lines))
+    if len(rows) > height and any(line.rank for line in lines):
+        grouped_rows = draw(tuple(_by_function(lines)))
+        if len(grouped_rows) < len(rows):
+            lines = _by_function(lines)
+            rows = grouped_rows
+    shown = dict(enumerate(lines))
+    for place, simpler in _simplifications(lines, least_lines):
         if len(rows) <= height:
             break
+        if place not in shown:
+            continue
+        candidate = shown | {place: simpler} if simpler else {other: shown[other] for other in shown if other != place}
+        candidate_rows = draw(tuple(candidate.values()))
+        if simpler is None or len(candidate_rows) < len(rows):
+            shown = candidate
+            rows = candidate_rows
     return rows
 
 
-def _with_fewer_remarks(lines: Sequence[PathLine]) -> Iterator[tuple[PathLine, ...]]:
-    """Yield the lines as they are, then without the values of their names, and then without their outcomes, too."""
-    yield tuple(lines)
-    yield tuple(line._replace(values="") for line in lines)
-    yield tuple(line._replace(values="", outcome="") for line in lines)
+def _by_function(lines: Sequence[PathLine]) -> list[PathLine]:
+    """Put the lines of each function together, as they are in the file, so that it needs only one caption."""
+    functions = [line.function for line in lines]
+    return sorted(lines, key=lambda line: (functions.index(line.function), line.number))
 
 
-def _forms_of_path(picture: Comparison, width: int) -> Iterator[list[str]]:
+def _simplifications(lines: Sequence[PathLine], least_lines: int) -> Iterator[tuple[int, PathLine | None]]:
+    """Yield the place of a line and a simpler line for it, or None to drop it. What is missed least comes first."""
+    places = sorted(range(len(lines)), key=lambda place: -lines[place].rank)  # the least important first
+    minor = places[:-LINES_WITH_VALUES]
+    major = places[-LINES_WITH_VALUES:]
+    for place in minor:
+        yield place, lines[place]._replace(values="")
+    for place in minor:
+        yield place, lines[place]._replace(values="", outcome="")
+    for place in major:
+        yield place, lines[place]._replace(values="")
+    for place in places[:-least_lines]:
+        if lines[place].rank:
+            yield place, None
+    for place in major:
+        yield place, lines[place]._replace(values="", outcome="")
+
+
+def _fitted_path(path: CodePath, width: int, height: int) -> list[str]:
     from consensus_lab.board.terminal.comparison import draw_path  # The renderer is slow to load.
 
-    for lines in _with_fewer_remarks(picture.path.lines):
-        drawn = draw_path(picture.path._replace(lines=lines), width - 3)
-        yield list(indented(map(styled_line, drawn)))
+    def draw(lines: tuple[PathLine, ...]) -> list[str]:
+        return list(indented(map(styled_line, draw_path(path._replace(lines=lines), width - 3))))
+
+    return _fitted_lines(path.lines, draw, height, LEAST_LINES)
 
 
 # -- a project's report ------------------------------------------------------------------------------------------------
@@ -110,9 +155,8 @@ def _fitted_report(sections: Sequence[Section], details: list[str], width: int, 
         position = sections.index(with_lines)
         before = sections[:position]
         after = sections[position + 1 :]
-        forms = (with_lines._replace(lines=lines) for lines in _with_fewer_remarks(with_lines.lines))
         reserved = sum(len(_blocks_of(section, width)[0]) for section in before)
-        code_rows = _first_that_fits((list(chain(*_blocks_of(form, width))) for form in forms), height - reserved)
+        code_rows = _fitted_section(with_lines, width, height, reserved)
 
     room = height - len(code_rows)
     leading_rows = _beginning_of(before, width, room)
@@ -124,6 +168,19 @@ def _fitted_report(sections: Sequence[Section], details: list[str], width: int, 
     if is_cut and later_rows:  # Otherwise a run would seem to end where the screen does.
         later_rows = [*_beginning_of(after, width, room - 1), omission_row()]
     return [*detail_rows, *leading_rows, *code_rows, *later_rows]
+
+
+def _fitted_section(section: Section, width: int, height: int, reserved: int) -> list[str]:
+    """The rows of a section with code. It leaves the `reserved` rows free, unless that would cost too many lines."""
+
+    def draw(lines: tuple[PathLine, ...]) -> list[str]:
+        heading = section.heading if len(lines) == len(section.lines) else abridged_heading(section.heading)
+        return list(chain(*_blocks_of(section._replace(heading=heading, lines=lines), width)))
+
+    rows = _fitted_lines(section.lines, draw, height - reserved, LINES_BESIDE_A_REASON)
+    if len(rows) <= height - reserved:
+        return rows
+    return _fitted_lines(section.lines, draw, height, LEAST_LINES)
 
 
 def _beginning_of(sections: Sequence[Section], width: int, height: int) -> list[str]:

@@ -10,7 +10,7 @@ import ast
 import re
 import traceback
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -106,8 +106,11 @@ class SubjectCase(ABC):
         """A sentence on what the student's class has left out, or "". `code` is the syntax tree of that class."""
         return ""
 
-    def picture(self, finding: Finding, promise: str) -> Comparison | None:
-        """The subject's own picture of this failure, or None for the general one. `promise` is the test's title."""
+    def picture(self, finding: Finding, promise: str, files: Sequence[Path]) -> Comparison | None:
+        """The subject's own picture of this failure, or None for the general one.
+
+        `promise` is the test's title. The picture may show lines of the student's `files`, and of no others.
+        """
         return None
 
 

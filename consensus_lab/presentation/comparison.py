@@ -15,6 +15,8 @@ from typing import Any, Literal, NamedTuple, get_args
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Look, Tone
 
+ABRIDGED = "{heading} (only some of them)"
+
 ActionKind = Literal["receives", "sends", "does", "note"]
 """A message is drawn as an arrow. A note only gives the background, such as an earlier step."""
 
@@ -73,6 +75,7 @@ class PathLine(NamedTuple):
     code: str
     outcome: str = ""  # such as whether its condition was true
     values: str = ""  # of the names in it
+    rank: int = 0  # On a small screen, the lines with the highest ranks give way first. A line of rank 0 always stays.
 
     @property
     def remark(self) -> str:
@@ -101,6 +104,12 @@ class CodePath(NamedTuple):
                 place = tr("in line {number}: {code}", number=line.number, code=line.code)
                 sentences.append(f"{place} ({line.remark})" if line.remark else place)
         return f"{self.heading}: {'; '.join(sentences)}."
+
+
+def abridged_heading(heading: str) -> str:
+    """The heading for lines of code of which some are left out. It may say so already."""
+    remark = tr(ABRIDGED, heading="")
+    return heading if heading.endswith(remark) else tr(ABRIDGED, heading=heading)
 
 
 class Item(NamedTuple):
@@ -276,8 +285,9 @@ def _read_path(data: Any) -> CodePath:
 
 
 def _read_path_line(data: Any) -> PathLine:
-    function, number, code, outcome, values = data
-    return PathLine(str(function), int(number), str(code), str(outcome), str(values))
+    function, number, code, outcome, values, *rest = data  # A stored picture may lack the rank.
+    rank = int(rest[0]) if rest else 0
+    return PathLine(str(function), int(number), str(code), str(outcome), str(values), rank)
 
 
 def _read_panel(data: Any) -> Panel:

@@ -48,7 +48,8 @@ def test_a_high_window_gets_all_that_grade_shows(picture):
 
 def test_a_projects_lines_stay_marked_as_a_guess_at_the_cost_of_their_values():
     text = text_of(fitted_failure(failed_with(OF_A_PROJECT), WIDTH, 12))
-    assert ("Most likely at fault" in text, "condition true" in text, "self.votes" in text) == (True, True, False)
+    assert ("Most likely at fault" in text, "condition true" in text) == (True, True)
+    assert text.count("self.votes") == 1  # No more than that fits.
 
 
 def test_beside_the_lines_that_ran_no_sentence_is_cut_in_the_middle():

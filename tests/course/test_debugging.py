@@ -80,7 +80,7 @@ def test_the_page_shows_what_the_commands_print(tmp_path):
     _, output = lab("grade", file, 2, "--debug", typed="p self.me, self.verdict\n")
     assert_shows(debugger.replace("p self.me, self.verdict", ""), output)
     assert re.search(
-        r"in step (\d+)\. Its cause may lie earlier\. s2 has no timer running.*Step \1: fire s2", output, re.DOTALL
+        r"in step (\d+)\. Its cause may lie elsewhere\. s2 has no timer running.*Step \1: fire s2", output, re.DOTALL
     )
     assert re.search(r"To stop earlier at s2, .* \d+ \(vote\)", output)
 

@@ -197,3 +197,40 @@ def test_a_debugger_is_not_displaced(student):
         assert student.result is sys.gettrace() is debugger
     finally:
         sys.settrace(None)
+
+
+class Answer:
+    """Suspends a coroutine once, as the answer to a request does."""
+
+    def __init__(self, value: object) -> None:
+        self.value = value
+
+    def __await__(self):
+        yield
+        return self.value
+
+
+@pytest.mark.parametrize("value", [(1, 2), (1,), (), None, [3]])
+def test_a_coroutine_is_followed_across_its_awaits(tmp_path, value):
+    file = tmp_path / "exercise.py"
+    file.write_text(
+        "async def recipe(answer):\n    got = await ask(answer)\n    await answer\n"
+        "async def ask(answer):\n    return await answer\n",
+        "utf-8",
+    )
+    recipe = runpy.run_path(str(file))["recipe"]
+    earlier = recipe(Answer(value))
+    earlier.send(None)
+    coroutine = recipe(Answer(value))
+    tracer = PathTracer([file], repr)
+    for _ in range(2):
+        with tracer.tracing():
+            coroutine.send(None)
+            earlier.close()  # The garbage collector may do this at any time.
+    assert [(visit.line().number, visit.answer, visit.is_waiting) for visit in tracer.history] == [
+        (2, repr(value), False),
+        (5, repr(value), False),
+        (3, "", True),
+    ]
+    assert not any(visit.has_raised for visit in tracer.history)
+    coroutine.close()

@@ -62,6 +62,10 @@ from consensus_lab.protocols.atomic_commit import Abort, Begin
 class Tick:
     pass
 
+@message
+class Hello:
+    pass
+
 @dataclass
 class Server(Process):
     me: str
@@ -97,6 +101,22 @@ FALLS_SILENT = """
     def begin(self, begin, ctx):
         if set(self.servers) == self.servers:
             ctx.decide(Abort())
+"""
+FORGETS_ITSELF = """
+    votes: frozenset = frozenset()
+
+    @upon(Start)
+    @upon(Tick)
+    def tick(self, tick, ctx):
+        ctx.set_timer(Tick(), 0.25)
+        ctx.broadcast([server for server in self.servers if server != self.me], Hello())
+        count = len(self.votes)
+        if count == len(self.servers):
+            ctx.decide(Abort())
+
+    @upon(Hello)
+    def hear(self, hello, ctx):
+        self.votes |= {ctx.sender}
 """
 FAILED = Result("id", "It decides", "2.1", "Loss", "Loss", 5, 0, "", False, "fail", "Harm.")
 
@@ -144,6 +164,20 @@ def test_a_run_without_faults_is_not_blamed_on_a_missing_timer():
     guess, path, *_ = failure_of(FALLS_SILENT).picture.sections
     assert "timer" not in guess.in_words()
     assert path.lines[0].outcome == "condition false"
+
+
+def test_a_stall_begins_with_the_quorum_that_is_never_reached():
+    symptom, path, *others = failure_of(FORGETS_ITSELF).picture.sections
+    condition = path.lines[-1]
+    assert (condition.code, condition.outcome) == ("if count == len(self.servers):", "condition false")
+    assert "count = 1, len(self.servers) = 2" in condition.values
+    assert re.search(rf"line {condition.number} ran \d+ times, and was never true", symptom.in_words())
+    assert "earlier" not in "".join(section.heading for section in others)
+
+
+def test_a_condition_that_counts_no_servers_is_not_singled_out():
+    first, *_ = failure_of(FORGETS_ITSELF.replace("len(self.servers)", "9")).picture.sections
+    assert first.heading.startswith("A symptom appears at")
 
 
 def test_a_report_tells_its_run_once():

@@ -18,10 +18,9 @@ def missing_on_screen(failure: Result, screen: str) -> list[str]:
     assert picture is not None
     parts = [failure.shown.headline, *(action.text for action in picture.before.actions)]
     parts += [chip.text for row in picture.before.rows for chip in row.chips]
-    if picture.is_whole_run:  # A recipe runs across many steps, so its requests stand for its lines.
+    if not picture.path.lines:  # In a run of several nodes, its events stand for the lines.
+        assert picture.is_whole_run
         parts += [action.text for action in picture.yours.actions]
-    else:
-        assert picture.path.lines
     for line in picture.path.lines:
         parts += [line.code, line.remark]
     return [part for part in parts if _without_spaces(part) not in _without_spaces(screen)]

@@ -54,18 +54,17 @@ def draw_comparison(comparison: Comparison, width: int, *, with_speech: bool = T
 def draw_cause_first(comparison: Comparison, width: int) -> tuple[list[Line], list[Line]]:
     """The lines that show the cause of a failure, and those that follow them.
 
-    The cause is the first panel at full width, and the path. A whole run has no path, so its events take that place.
+    The cause is the first panel at full width, and the path. If a whole run has no path, its events take that place.
     """
     width = _within_bounds(width)
     if comparison.sections or not (comparison.path.lines or comparison.is_whole_run):
         return draw_comparison(comparison, width), []
     (heading, tone, before), yours, required = comparison.titled_panels()
     inputs = _Column(width, tone, comparison.subject, with_speech=True).packed(heading, before)
-    if comparison.is_whole_run:
-        events = _abreast(comparison, [yours], width)
-        return [*inputs, *events], [*_abreast(comparison, [required], width), *draw_path(comparison.path, width)]
+    if not comparison.path.lines:
+        return [*inputs, *_abreast(comparison, [yours], width)], _abreast(comparison, [required], width)
     cause = [*inputs, *draw_path(comparison.path, width)]
-    if width < 3 * NARROWEST_PANEL:
+    if width < 3 * NARROWEST_PANEL or comparison.is_history:
         return cause, [*_abreast(comparison, [yours], width), *_abreast(comparison, [required], width)]
     return cause, _abreast(comparison, [yours, required], width)
 

@@ -7,7 +7,8 @@
 - `values`: fields and arguments as chips.
 - `runs`: the picture of a failing run of several nodes, from the protocol's own board.
 - `counterexamples`: the picture of a project's failing run, with the guess at its faulty step. `steps` has its
-  sentences, and `servers` the fields and logs.
+  sentences, and `servers` the fields and logs. `outline` chooses its lines of code, and `quorums` finds a condition
+  that keeps failing.
 - `files`: stores a picture beside its trace, for the screen.
 
 A picture is made only after the verdict, and only for a student who practices. It never runs the library's rule.

@@ -31,7 +31,7 @@ from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Recovered, Start
 from consensus_lab.kernel.failure import files_of, last_own_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.comparison import Action, Comparison, Panel, Row
+from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, Row
 
 MOST_ROWS = 7
 MOST_EARLIER_STEPS = 5
@@ -49,6 +49,15 @@ def picture_in_words(failed: Trial, promise: str, *, never_ends: bool) -> Compar
         due = [Action("does", tr("terminates"))]
     marked = [action._replace(is_marked=True) for action in due or [Action("does", promise)]]
     return Comparison("", before, yours, Panel(actions=tuple(marked)))
+
+
+def path_of_whole_case(failed: Trial, files: Sequence[Path]) -> CodePath:
+    """The student's lines in a case that has no single step to show, because its rule is a coroutine."""
+    tracer = PathTracer(files, repr)
+    with tracer.tracing():
+        recording = Recording(failed, rules=(), reader=Reader(taught=(), used=()))
+    is_same_failure = recording.error is not None and recording.trial.reason == failed.reason
+    return tracer.path(tr("The lines of your code that ran")) if is_same_failure else CodePath()
 
 
 def picture_of_case(

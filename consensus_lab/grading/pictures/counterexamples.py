@@ -2,6 +2,7 @@
 
 1. One step, with the student's lines that ran in it and the server's fields before and after it. That is the step that
    raised an exception, or else a guess (`narrator.suspects`), because the grader does not know the student's design.
+   If a run makes no progress and no step stands out, a test for a quorum that keeps failing comes first (`quorums`).
 2. The harm in a few lines: what became of a lost entry, what the answers were, or where the run is stuck.
 3. The steps that matter, as a list. Each needs its record, its messages and the fields that it changed, and those don't
    fit between the lanes of a sequence diagram.
@@ -16,7 +17,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from consensus_lab.check.fuzz.counterexample import MAX_RUN_LINES, Counterexample, end_rows, packed
+from consensus_lab.grading.pictures.outline import Focus, last_obstacle, outline
 from consensus_lab.grading.pictures.paths import PathTracer
+from consensus_lab.grading.pictures.quorums import failing_quorum
 from consensus_lab.grading.pictures.servers import ServerRows, differing, fields_named_in
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.kernel.context import TimeLimit
@@ -30,11 +33,13 @@ from consensus_lab.presentation.comparison import Comparison, Item, Section
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.server_logs import all_fields, logs_of, opened
 from consensus_lab.scenarios.causes import writes
+from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.sim import Crash, Deliver, Fire, Pick, Recover, RuleFailed, Submit
 
 MOST_LINES_WITH_A_GUESS = 18
 """With a step to begin at, the reader needs less of the run."""
 MOST_RECORDS = 3
+PATIENCE_FOR_A_QUORUM = 1.0  # seconds of CPU time, which leaves some for the rest of the picture
 CITED_STEP = re.compile(r"(?:step|第) (\d+)")
 
 
@@ -53,6 +58,7 @@ class _RunPicture:
         self._suspect = self._analysis.suspect
         self._words = StepWords(self._run)
         self._rows = ServerRows(self._run, self._words)
+        self._files = files
         self._tracer = PathTracer(files, self._words.value)
         self._end = len(failure.steps)
 
@@ -62,7 +68,15 @@ class _RunPicture:
         else:
             opening = self._guess(self._suspect) if self._suspect else []
             cited = {number for number in self._around_suspect() if 0 < number <= self._end}
-        return [*opening, *self._outcome(), self._steps(cited), self._servers()]
+        others = [*opening, *self._outcome(), self._steps(cited), self._servers()]
+        return [*self._failing_quorum(), *others]
+
+    def _failing_quorum(self) -> list[Section]:
+        stall = self._failure.stall
+        if stall is not None and (self._suspect is None or self._suspect.is_vague):
+            with suppress(Exception, TimeLimit), time_limit(PATIENCE_FOR_A_QUORUM):
+                return failing_quorum(stall.steps, self._files, self._words.value)
+        return []
 
     # -- the step that is singled out ----------------------------------------------------------------------------------
 
@@ -83,7 +97,7 @@ class _RunPicture:
             with self._tracer.tracing():
                 again = self._run.world_after(number - 1).step(step.choice, step.now)
             if again.outcome == step.outcome:
-                sections.append(self._traced_lines(number))
+                sections.append(self._traced_lines(number, self._focus(number, suspect)))
 
         if isinstance(step.choice, Recover):
             heading = tr("{node} before its crash and after its restart", node=node)
@@ -91,6 +105,16 @@ class _RunPicture:
             heading = tr("{node} before and after step {step}", node=node, step=number)
         changes = self._rows.around(number, self._last_step_up(number), suspect.reason)
         return [*sections, Section(heading, changes=changes)]
+
+    def _focus(self, number: int, suspect: Suspect) -> Focus:
+        fields = self._run.fields_after(number, self._run.actor(number))
+        # If the harm is that nothing happens, the question is why the rule has not gone on.
+        is_dead_end = self._failure.stall is not None or not self._run.step(number).asked
+        return Focus(
+            blamed_fields=fields_named_in(suspect.reason, fields),
+            changed_fields=self._run.changed_fields(number),
+            obstacle=last_obstacle(self._tracer.visits) if is_dead_end else None,
+        )
 
     def _exception(self, pick: Pick) -> tuple[list[Section], set[int]]:
         """The sections on the step that raises, and the last steps that have changed the state of its server."""
@@ -121,14 +145,14 @@ class _RunPicture:
             items.append(Item(tr(sentence, node=node)))
         sections = [
             Section(tr("{node} raises an exception in step {step}.", node=node, step=number), tuple(items)),
-            self._traced_lines(number),
+            self._traced_lines(number, Focus(changed_fields=differing(old, new))),
             Section(tr("{node} before step {step} and after the exception", node=node, step=number), changes=changes),
         ]
         return sections, last_changes
 
-    def _traced_lines(self, number: int) -> Section:
+    def _traced_lines(self, number: int, focus: Focus) -> Section:
         heading = tr("The lines of your code that ran in step {step}", step=number)
-        path = self._tracer.outline(heading)
+        path = outline(self._tracer.visits if self._tracer.is_complete else [], heading, focus)
         return Section(path.heading, lines=path.lines)
 
     def _disk_of(self, node: str, after: int) -> Item:

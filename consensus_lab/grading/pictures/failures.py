@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import cache
+from inspect import iscoroutinefunction
 from pathlib import Path
 
 from consensus_lab.grading.failure import Failure
@@ -60,7 +61,7 @@ def picture_of(failure: Refuted, promise: str, rules: Sequence[str], lesson: Les
         elif lesson.is_project:
             picture = _picture_in_project(failure, promise, files)
         else:
-            picture = _picture_of_finding(failure, promise)
+            picture = _picture_of_finding(failure, promise, files)
         # Every report has the verdict above the picture, so the picture must not give it again.
         return picture._replace(reason="") if picture else None
     return None
@@ -79,7 +80,7 @@ def _picture_of_trial(
     # Only a generated case has `played`. Its class is not imported before that, because that would load hypothesis.
     if not hasattr(failure.case, "played"):
         return None
-    from consensus_lab.grading.pictures.cases import picture_in_words, picture_of_case
+    from consensus_lab.grading.pictures.cases import path_of_whole_case, picture_in_words, picture_of_case
 
     trial = failure.case.earlier_failure or failure.case
     picture = None
@@ -87,7 +88,13 @@ def _picture_of_trial(
     if trial.played and not never_ends:
         introduced = introduced_for(lesson, trial.kind.__name__)
         picture = picture_of_case(trial, promise, rules, taught_in(lesson), introduced, files)
-    return picture or picture_in_words(trial, promise, never_ends=never_ends)
+    if picture is not None:
+        return picture
+    picture = picture_in_words(trial, promise, never_ends=never_ends)
+    is_recipe = any(iscoroutinefunction(getattr(trial.kind, rule, None)) for rule in rules)
+    if is_recipe and trial.played and not never_ends:
+        return picture._replace(path=path_of_whole_case(trial, files))
+    return picture
 
 
 def _picture_in_project(failure: Refuted, promise: str, files: Sequence[Path]) -> Comparison | None:
@@ -98,13 +105,13 @@ def _picture_in_project(failure: Refuted, promise: str, files: Sequence[Path]) -
     finding = failure.finding
     assert finding is not None
     if isinstance(failure.case, SubjectCase):
-        return _picture_of_finding(failure, promise)
+        return _picture_of_finding(failure, promise, files)
     raising = finding.raised.pick if finding.raised and not finding.raised.never_ends else None
     run = Counterexample(finding.cast, finding.steps, finding.headline, origin="", raising=raising)
     return picture_of_counterexample(run, files)
 
 
-def _picture_of_finding(failure: Refuted, promise: str) -> Comparison | None:
+def _picture_of_finding(failure: Refuted, promise: str, files: Sequence[Path]) -> Comparison | None:
     from consensus_lab.grading.pictures.runs import picture_of_run
 
     finding = failure.finding
@@ -112,7 +119,7 @@ def _picture_of_finding(failure: Refuted, promise: str) -> Comparison | None:
     if finding.given is not None:  # The student has given a schedule or a guess, which has a board of its own.
         return None
     if isinstance(failure.case, SubjectCase):
-        picture = failure.case.picture(finding, promise)
+        picture = failure.case.picture(finding, promise, files)
         if picture:
             return picture
     run = failure.failure.run

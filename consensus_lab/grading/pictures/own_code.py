@@ -31,6 +31,10 @@ class Statement:
         return isinstance(self.node, BRANCHES)
 
     @property
+    def await_count(self) -> int:
+        return sum(isinstance(node, ast.Await) for read in self.inputs for node in ast.walk(read))
+
+    @property
     def inputs(self) -> list[ast.expr]:
         """The expressions whose values explain what the statement does. The panels show the effects of the others."""
         match self.node:
@@ -39,6 +43,8 @@ class Statement:
             case ast.For(iter=read) | ast.Match(subject=read) | ast.match_case(guard=ast.expr() as read):
                 return [read]
             case ast.Return(value=ast.expr() as read) | ast.Assign(value=read):
+                return [read]
+            case ast.Expr(value=ast.Await() as read):
                 return [read]
             case ast.AugAssign(target=target, value=read):
                 return [target, read]

@@ -2,6 +2,9 @@
 
 A trace function (see `sys.settrace`) watches a repeat of that step, after the verdict. It evaluates nothing: a
 condition was true if the next line is in its body. If anything is in doubt, the picture gets no path.
+
+A coroutine leaves its frame at each `await`, and Python reports that like a return. So a recipe can be followed through
+many blocks of `PathTracer.tracing`, one for each message that its client receives.
 """
 
 from __future__ import annotations
@@ -23,16 +26,12 @@ from consensus_lab.grading.pictures.expressions import is_small_data, look_up, o
 from consensus_lab.grading.pictures.own_code import OwnCode, Statement, own_code
 from consensus_lab.grading.pictures.values import cut
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.comparison import CodePath, PathLine
+from consensus_lab.presentation.comparison import CodePath, PathLine, abridged_heading
 from consensus_lab.scenarios.user_files import python_text
 
 MOST_LINES = 8
 MOST_VALUES = 6
-LONGEST_VALUE = 48
-MOST_LINES_TRACED = 1_000
-MOST_CALLS_TRACED = 50_000
-"""Tracing ends at either limit, because it is slow and suspends one of the guards against endless loops."""
-SUSPENDS = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
+YIELDS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 Handler = Callable[[FrameType, str, Any], Any]
 """Gets a frame, the kind of an event, and its argument. For a call, it returns the handler of the new frame."""
@@ -47,9 +46,14 @@ class Visit:
     depth: int  # how many of the student's functions are running
     parts: list[ast.expr]  # the expressions whose values may be shown
     texts: dict[ast.expr, str] = field(default_factory=dict)  # the values of those that are known
+    caller: Visit | None = None  # the student's line that has called this function, perhaps through the library
+    is_in_exercise: bool = True  # and not in another of the student's files
     outcome: str = ""
+    is_true: bool | None = None  # of a condition whose outcome is known
     has_raised: bool = False
     is_told_by_caller: bool = False  # it returns a value that the calling line shows, too
+    is_waiting: bool = False  # whether it is suspended in an `await`
+    answer: str = ""  # the result of its only `await`
     rounds: int = 0  # of a loop: how often it has entered its body, this time included
 
     @property
@@ -68,20 +72,28 @@ class PathTracer:
     `write` gives the text of a value, or an empty one if the value is not to be shown.
     """
 
+    longest_value = 48
+    # Tracing ends at either limit, because it is slow and suspends one of the guards against endless loops.
+    most_lines_traced = 1_000
+    most_calls_traced = 50_000
+
     def __init__(self, files: Sequence[Path], write: Callable[[Any], str]) -> None:
-        self.visits: list[Visit] = []
+        self.visits: list[Visit] = []  # of a loop, only its last round
+        self.history: list[Visit] = []  # with all rounds
         self.calls: list[_Call] = []  # the student's functions that are running
+        self._suspended: dict[FrameType, _Call] = {}  # the student's coroutines that wait
         self._files = files
         self._write = write
         self._sources: dict[str, tuple[str, str]] = {}  # by real path: the text, and how to name the file
         self._real_paths: dict[str, str] = {}
-        self._events_left = {"line": MOST_LINES_TRACED, "call": MOST_CALLS_TRACED}
-        self._is_complete = False
+        self._events_left = {"line": self.most_lines_traced, "call": self.most_calls_traced}
+        self.is_complete = True  # whether nothing has run unseen in any block of `tracing`
 
     @contextmanager
     def tracing(self) -> Iterator[None]:
         """Record what runs in this block, unless a debugger or a tool for coverage is tracing already."""
-        if sys.gettrace() is not None or not self._read_files():
+        if not self.is_complete or sys.gettrace() is not None or not (self._sources or self._read_files()):
+            self.is_complete = False
             yield
             return
         trace = partial(self._dispatch, self._on_call)
@@ -89,42 +101,27 @@ class PathTracer:
         try:
             yield
         finally:
-            self._is_complete = sys.gettrace() is trace
+            self.is_complete = sys.gettrace() is trace
             sys.settrace(None)
 
     def path(self, heading: str) -> CodePath:
         """The recorded path. Of a long one, the decisions are kept, and first those of the outermost function."""
-        kept = sorted(self.visits, key=lambda visit: (not visit.decides, visit.depth))
-        return self._path_through(kept[:MOST_LINES], heading)
-
-    def outline(self, heading: str) -> CodePath:
-        """The recorded path of a project's rule, whose own sends and writes must not give way to its many helpers.
-
-        The lines that an exception has passed through are kept first. Among the others, a decision counts as if it
-        stood one call further out. A line that runs again with the same values is shown only once.
-        """
-
-        def rank(visit: Visit) -> tuple[bool, int, int]:
-            level = visit.depth - 1 if visit.decides else visit.depth
-            return not visit.has_raised, level, visit.depth
-
-        distinct: dict[PathLine, Visit] = {}
-        for visit in sorted(self.visits, key=rank):
-            if not visit.is_told_by_caller:
-                distinct.setdefault(visit.line(), visit)
-        return self._path_through(list(distinct.values())[:MOST_LINES], heading)
-
-    def _path_through(self, kept: Sequence[Visit], heading: str) -> CodePath:
-        if not self._is_complete or not kept:
+        if not self.is_complete or not self.visits:
             return CodePath()
+        kept = sorted(self.visits, key=lambda visit: (not visit.decides, visit.depth))[:MOST_LINES]
         if len(kept) < len(self.visits):
-            heading = tr("{heading} (only some of them)", heading=heading)
+            heading = abridged_heading(heading)
         return CodePath(heading, tuple(visit.line() for visit in self.visits if visit in kept))
+
+    def forget(self) -> None:
+        """Begin a new path. The limits on tracing hold for all paths together."""
+        self.visits = []
+        self.history = []
 
     def text_of(self, value: object) -> str:
         """Write a value at once, because later lines may change it. Empty if it cannot be shown."""
         text = self._write(value) if is_small_data(value) else ""
-        return text if len(text) <= LONGEST_VALUE else ""
+        return text if len(text) <= self.longest_value else ""
 
     def _read_files(self) -> bool:
         for file in self._files:
@@ -150,7 +147,13 @@ class PathTracer:
     def _on_call(self, frame: FrameType, event: str, argument: Any) -> Handler | None:
         code = frame.f_code
         # Lambdas and comprehensions belong to the line that has them, and Python calls methods like `__eq__` unasked.
-        if code.co_name.startswith(("<", "__")) or code.co_flags & SUSPENDS:
+        if code.co_name.startswith(("<", "__")) or code.co_flags & YIELDS:
+            return self._follow_result(frame) if code.co_name == "__await__" else None
+        if frame in self._suspended:
+            self.calls.append(self._suspended.pop(frame))
+            self.calls[-1].set_waiting(False)
+            return self._on_own_event
+        if _is_coroutine(frame) and not _begins(frame):  # The garbage collector is closing one of an earlier run.
             return None
         if code.co_filename not in self._real_paths:
             self._real_paths[code.co_filename] = os.path.realpath(code.co_filename)
@@ -160,8 +163,11 @@ class PathTracer:
             if not source.defines(code):
                 raise LookupError("the file has changed since it was loaded")
             function = tr("{function}() of {file}", function=code.co_name, file=file) if file else f"{code.co_name}()"
-            self.calls.append(_Call(self, frame, source, function))
+            self.calls.append(_Call(self, frame, source, function, is_in_exercise=not file))
             return self._on_own_event
+        return self._follow_result(frame)
+
+    def _follow_result(self, frame: FrameType) -> Handler | None:
         if self.calls and frame.f_back is self.calls[-1].frame:
             frame.f_trace_lines = False  # Of the library's code, only the result is of interest.
             return self._on_result
@@ -172,7 +178,17 @@ class PathTracer:
         if event == "line":
             call.go_to(frame.f_lineno)
         elif event == "exception":
-            call.fail(argument[0])
+            ends_an_await = argument[0] is StopIteration and _awaits(frame)  # Python reports that as an exception.
+            if not ends_an_await:
+                call.fail(argument[0])
+        elif event == "return" and _is_coroutine(frame):
+            self.calls.pop()
+            if _returns(frame):
+                call.end(argument)
+                self._on_result(frame, event, argument)
+            else:  # It waits, or it has raised an error and never comes back.
+                self._suspended[frame] = call
+                call.set_waiting(True)
         elif event == "return":
             last_visit = call.visit
             call.end(argument)
@@ -185,11 +201,13 @@ class PathTracer:
                 last_visit.is_told_by_caller = len(calling.texts) > known_count
 
     def _on_result(self, frame: FrameType, event: str, result: Any) -> None:
-        """Note what a method or a property returns to a line of the student's."""
+        """Note what a method, a property or an `await` returns to a line of the student's."""
         caller = self.calls[-1] if self.calls else None
         if event != "return" or caller is None or frame.f_back is not caller.frame or not _returns(frame):
             return
-        if caller.visit:
+        if _awaits(caller.frame):
+            caller.receive(result)
+        elif caller.visit:
             part = part_that_calls(caller.visit.parts, caller.frame, frame.f_code.co_name)
             text = self.text_of(result) if part else ""
             if part and text:
@@ -198,18 +216,39 @@ class PathTracer:
 
 def _returns(frame: FrameType) -> bool:
     """Whether a frame ends with a result. Python reports the return of None if it ends with an error, too."""
-    return dis.opname[frame.f_code.co_code[frame.f_lasti]].startswith("RETURN")
+    return _instruction(frame).startswith("RETURN")
+
+
+def _awaits(frame: FrameType) -> bool:
+    return "SEND" in _instruction(frame)
+
+
+def _instruction(frame: FrameType) -> str:
+    return dis.opname[frame.f_code.co_code[frame.f_lasti]]
+
+
+def _is_coroutine(frame: FrameType) -> bool:
+    return bool(frame.f_code.co_flags & inspect.CO_COROUTINE)
+
+
+def _begins(frame: FrameType) -> bool:
+    """Whether a frame is entered for the first time. It is then still in its header, where nothing can be awaited."""
+    return frame.f_lineno == frame.f_code.co_firstlineno
 
 
 class _Call:
     """Follows one call of a student's function from line to line."""
 
-    def __init__(self, tracer: PathTracer, frame: FrameType, source: OwnCode, function: str) -> None:
+    def __init__(
+        self, tracer: PathTracer, frame: FrameType, source: OwnCode, function: str, *, is_in_exercise: bool
+    ) -> None:
         self.frame = frame
         self.visit: Visit | None = None  # of the statement that is running
         self._tracer = tracer
         self._source = source
         self._function = function
+        self._is_in_exercise = is_in_exercise
+        self._caller = tracer.calls[-1].visit if tracer.calls else None
         self._latest_rounds: dict[Statement, Visit] = {}  # by loop
         self._looked_up: dict[ast.expr, str] = {}  # the values when the running statement began
 
@@ -222,7 +261,18 @@ class _Call:
             parts = [part for expression in statement.inputs for part in parts_of(expression)]
             self._looked_up = self._texts(parts)
             self.visit = Visit(statement, self._function, len(self._tracer.calls), parts, dict(self._looked_up))
+            self.visit.caller = self._caller
+            self.visit.is_in_exercise = self._is_in_exercise
             self._tracer.visits.append(self.visit)
+            self._tracer.history.append(self.visit)
+
+    def set_waiting(self, is_waiting: bool) -> None:
+        if self.visit and not self.visit.has_raised:
+            self.visit.is_waiting = is_waiting
+
+    def receive(self, answer: object) -> None:
+        if self.visit and self.visit.statement.await_count == 1:
+            self.visit.answer = self._tracer.text_of(answer)
 
     def fail(self, kind: type[BaseException]) -> None:
         if self.visit is None:
@@ -263,11 +313,13 @@ class _Call:
         if enters and isinstance(node, ast.For | ast.While):
             self._begin_round(visit)
         elif not isinstance(node, ast.For):
+            visit.is_true = enters
             visit.outcome = tr("condition true") if enters else tr("condition false")
             if isinstance(node, ast.If | ast.While) and visit.texts.get(node.test) == str(enters):
                 del visit.texts[node.test]  # That would only repeat the outcome.
         elif self._previous_round(visit):
             self._tracer.visits.remove(visit)  # The loop has only run out of items.
+            self._tracer.history.remove(visit)
         else:
             visit.outcome = tr("nothing to loop over")
 

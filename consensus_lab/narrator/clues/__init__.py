@@ -29,13 +29,14 @@ class Suspect(NamedTuple):
     node: Address = ""  # whose code is suspected; a clue may leave it empty if that is the node that acts in the step
     other: int = 0  # the number of a second step that the reason names, unless that step is a fault
     is_symptom: bool = False  # whether the reason only shows where the harm appears, and seldom where the bug is
+    is_vague: bool = False  # whether the reason says no more than that the run goes on without progress
 
     @property
     def heading(self) -> str:
         if self.is_symptom and not self.number:
             return tr("A symptom appears when {node} starts, before step 1.", node=self.node)
         if self.is_symptom:
-            sentence = "A symptom appears at {node} in step {step}. Its cause may lie earlier."
+            sentence = "A symptom appears at {node} in step {step}. Its cause may lie elsewhere."
             return tr(sentence, step=self.number, node=self.node)
         if not self.number:
             return tr("Most likely at fault (a guess): the start of {node}, before step 1.", node=self.node)

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 
 from consensus_lab.kernel import Address, Decide, Disconnected, Violation
 from consensus_lab.kernel.trace import NO_RULE
@@ -53,9 +53,9 @@ def _symptoms(run: Origins, waiting: Address) -> Suspects:
     for server in [waiting] if waiting in run.servers else run.servers:
         yield from _ignores_a_broken_connection(run, server, leaders)
     yield from _ignores_its_leader(run, waiting, leaders)
-    yield from _leader_delivers_nothing(run)
-    yield from _failed_attempt(run, waiting, leaders)
-    yield from _any_late_step(run, waiting)
+    vague = chain(_leader_delivers_nothing(run), _failed_attempt(run, waiting, leaders), _any_late_step(run, waiting))
+    for suspect in vague:
+        yield suspect._replace(is_vague=True)
 
 
 def _steps_with_a_rule(run: Origins) -> list[int]:
@@ -349,9 +349,9 @@ def _longest_chain(run: Origins, first: int) -> list[int]:
     Of two equally long chains we prefer one whose last step has no effects, because that step is a dead end.
     """
 
-    def rank(chain: list[int]) -> tuple[int, bool]:
-        ends_without_effects = not run.step(chain[-1]).asked  # `asked` has the effects that the rule asked for
-        return len(chain), ends_without_effects
+    def rank(steps: list[int]) -> tuple[int, bool]:
+        ends_without_effects = not run.step(steps[-1]).asked  # `asked` has the effects that the rule asked for
+        return len(steps), ends_without_effects
 
     continuations = []
     for arrived_in, sent_in in run.sending_steps.items():

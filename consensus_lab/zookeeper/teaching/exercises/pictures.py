@@ -57,7 +57,7 @@ def picture_of_game(game: Game, finding: Finding, promise: str) -> Comparison:
         happenings.insert(0, Action("does", blamed.clause))
     worlds = [before, *(step.world for step in steps[first:])]
     omissions = [_missing_write(demand, worlds) for demand in _demands_of(game) if demand.kind == "has"]
-    happenings += [Action("does", _shortened(text), is_marked=True) for text in omissions if text][:MOST_OMISSIONS]
+    happenings += [Action("does", shortened(text), is_marked=True) for text in omissions if text][:MOST_OMISSIONS]
 
     required = _required(game, promise)
     tree_before, tree_after = _trees(game, (before, after), required.state)
@@ -130,7 +130,7 @@ def _lines(finding: Finding, calls: Mapping[int, RecipeCall]) -> Iterator[Line]:
         if line.place in calls:  # The call's own clause has its arguments, too.
             _, separator, effects = text.partition(tr("; "))
             text = calls[line.place].clause + separator + effects
-        yield line._replace(text=_shortened(with_version_remark(text, choice, finding.grader)))
+        yield line._replace(text=shortened(with_version_remark(text, choice, finding.grader)))
 
 
 def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator[Action]:
@@ -222,9 +222,9 @@ def _required(game: Game, promise: str) -> Stretch:
         if demand.kind != "has":
             clauses.append(demand.what.text)
         elif isinstance(demand.what, Words):
-            state[_shortened(demand.detail)] = (Chip(demand.what.text),)
+            state[shortened(demand.detail)] = (Chip(demand.what.text),)
         else:
-            state[_shortened(demand.detail)] = (Chip(brief(demand.what), look="hollow"),)
+            state[shortened(demand.detail)] = (Chip(brief(demand.what), look="hollow"),)
     blamed = _blamed_call(game)
     is_uncaught = isinstance(error, Exception) and not isinstance(error, RecipeMistake | WrongReturn)
     if blamed and is_uncaught:
@@ -232,10 +232,10 @@ def _required(game: Game, promise: str) -> Stretch:
         clauses.append(tr("{client} does not end with {error}, but continues its call", **values))
     if not state and not clauses:
         clauses.append(promise)
-    return Stretch(state, [Action("does", _shortened(clause), is_marked=True) for clause in clauses])
+    return Stretch(state, [Action("does", shortened(clause), is_marked=True) for clause in clauses])
 
 
-def _shortened(text: str) -> str:
+def shortened(text: str) -> str:
     return LEADING_ZEROS.sub("…", text)
 
 
@@ -265,7 +265,7 @@ def _tree_of(world: World, with_watches: bool, grader: str) -> State:
     server = server_of(world)
     nodes = sorted(server.nodes, key=lambda node: SEQUENCE_NUMBER.sub(r"\1", node.path))
     below_root = [node for node in nodes if node.path != "/"]
-    return {_shortened(node.path): tuple(_chips_of(server, node, with_watches, grader)) for node in below_root}
+    return {shortened(node.path): tuple(_chips_of(server, node, with_watches, grader)) for node in below_root}
 
 
 def _chips_of(server: ServerView, node: Znode, with_watches: bool, grader: str) -> Iterator[Chip]:

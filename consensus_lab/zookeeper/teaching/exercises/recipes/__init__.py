@@ -8,5 +8,6 @@ checks the tree and the calls.
 - `run` holds the server and the clients, `game` makes the moves, and `promise` has the base class of requirements.
 - `disturbances`, `edge_cases` and `random_games` choose the games, and `adversary` plays them in order.
 - `shrinking` makes a failing game small, `replay` repeats it in the simulator, and `report` explains it.
+- `own_lines` finds the lines of the student's code that the picture of a failure shows.
 - The other modules hold the requirements of the course's exercises.
 """

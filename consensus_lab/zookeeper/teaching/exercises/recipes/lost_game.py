@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import partial
 from inspect import getmembers, iscoroutinefunction
@@ -61,13 +61,15 @@ class LostGame(SubjectCase):
     def replay(self) -> Callable[[], ReplayedCase]:
         return partial(_play_again, self.game.recipe_class, self.game.requirement, self.game.moves)
 
-    def picture(self, finding: Finding, promise: str) -> Comparison:
-        if self.sections:
-            return Comparison.of_project(self.sections)
+    def picture(self, finding: Finding, promise: str, files: Sequence[Path]) -> Comparison:
         # Only a failure needs the code that draws.
         from consensus_lab.zookeeper.teaching.exercises.pictures import picture_of_game
+        from consensus_lab.zookeeper.teaching.exercises.recipes.own_lines import path_of_game
 
-        return picture_of_game(self.game, finding, promise)
+        if self.sections:
+            path = path_of_game(self.game, files)
+            return Comparison.of_project([Section(path.heading, lines=path.lines), *self.sections])
+        return picture_of_game(self.game, finding, promise)._replace(path=path_of_game(self.game, files))
 
     def advice(self, code: ast.AST, file: Path) -> str:
         """Return a hint such as "Our recipe calls self.zk.delete in this case, but yours does not", or else "".

@@ -1,0 +1,192 @@
+"""Finds the student's lines that have made the decisive calls of a lost game, for the picture of the failure.
+
+The game is played once more after its verdict, with a tracer for each client. A recipe runs its lines again and again,
+so we show each line as it ran last. The blamed client comes first, but the mistake may be in a line that only another
+client has run, such as the one that should have woken it.
+"""
+
+from __future__ import annotations
+
+import ast
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from consensus_lab.grading.pictures.expressions import outermost
+from consensus_lab.grading.pictures.outline import calculates
+from consensus_lab.grading.pictures.paths import MOST_VALUES, PathTracer, Visit
+from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.language.sentences import tr
+from consensus_lab.presentation.comparison import CodePath, PathLine
+from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.zookeeper.teaching.exercises.pictures import shortened
+from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
+from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
+
+MOST_LINES = 12
+FEW_LINES = 4
+"""A shorter path gets further runs of the same lines, such as the calls of a method of one line with other names."""
+LINES_BEFORE_OTHERS = 3
+"""The lines of the blamed client have this head start over those of the other clients."""
+PATIENCE = 1.0  # seconds of CPU time, which leaves some for the rest of the picture
+
+
+class _ClientTracer(PathTracer):
+    longest_value = 72  # enough for the names of three clients that wait for a lock
+    most_lines_traced = 5_000  # A client that polls takes 200 steps before it fails.
+    most_calls_traced = 200_000
+
+
+class _Ran(NamedTuple):
+    """A line that a client has run."""
+
+    client: str
+    place: int  # in that client's history
+    visit: Visit
+
+
+def path_of_game(game: Game, files: Sequence[Path]) -> CodePath:
+    """The lines in the student's `files` that explain a lost game. There are none if the game cannot be repeated."""
+    if is_final(game.error):  # The last step would use up the time or the memory again.
+        return CodePath()
+    histories: dict[str, list[Visit]] = {}
+    with suppress(Exception, TimeLimit), time_limit(PATIENCE):
+        histories = _histories(game, files)
+    blamed = game.checked_call.client if game.checked_call else ""
+    ranked = _by_importance(histories, blamed)[:MOST_LINES]
+    if not ranked:
+        return CodePath()
+
+    clients = [blamed, *histories]
+    known: set[tuple[str, str]] = set()
+    lines = []
+    for ran in sorted(ranked, key=lambda ran: (clients.index(ran.client), ran.place)):
+        line = _line_of(ran, known)._replace(rank=ranked.index(ran))
+        if game.check == "waiting" and ran.client == blamed and ran.visit.is_waiting:
+            line = line._replace(outcome=tr("still waiting here"))
+        lines.append(line)
+    return CodePath(tr("The main lines of your code that ran"), tuple(lines))
+
+
+# -- playing the game again --------------------------------------------------------------------------------------------
+
+
+def _histories(game: Game, files: Sequence[Path]) -> dict[str, list[Visit]]:
+    """All lines that each client runs in a repeat of the game. Empty if that repeat does not fail in the same way."""
+    again = Game(game.recipe_class, game.requirement)
+    tracers = {name: _ClientTracer(files, _value_text) for name in again.run.clients}
+    for name, client in again.run.clients.items():
+        vars(client)["tell"] = _traced(client.tell, tracers[name])
+
+    again.make_moves(game.moves[:-1])
+    before_last_move = {name: list(tracer.history) for name, tracer in tracers.items()}
+    again.make_moves(game.moves[-1:])
+
+    has_same_run = again.run.clauses == game.run.clauses and again.run.tree == game.run.tree
+    has_same_error = type(again.error) is type(game.error) and str(again.error) == str(game.error)
+    if not has_same_run or not has_same_error or not all(tracer.is_complete for tracer in tracers.values()):
+        return {}
+    if game.check == "change":  # The write is wrong, so what the clients do after it explains nothing.
+        return before_last_move
+    return {name: tracer.history for name, tracer in tracers.items()}
+
+
+def _traced(tell: Callable[[object], object], tracer: PathTracer) -> Callable[[object], object]:
+    def tell_and_trace(message: object) -> object:
+        with tracer.tracing():
+            return tell(message)
+
+    return tell_and_trace
+
+
+def _value_text(value: Any) -> str:
+    """Write a value as Python does, but with short sequence numbers. A set is sorted."""
+    if isinstance(value, set | frozenset) and value:
+        return "{" + ", ".join(sorted(map(_value_text, value))) + "}"
+    return shortened(repr(value))
+
+
+# -- choosing the lines ------------------------------------------------------------------------------------------------
+
+
+def _by_importance(histories: Mapping[str, Sequence[Visit]], blamed: str) -> list[_Ran]:
+    """The lines that are worth showing, the most important first."""
+    seen: set[Hashable] = set()
+    own = list(_new_lines(blamed, histories.get(blamed, ()), seen))
+    turns = {ran: _turn_of(ran.visit, position) for position, ran in enumerate(own)}
+    for client, history in histories.items():
+        for position, ran in enumerate(_new_lines(client, history, seen)):
+            turns[ran] = LINES_BEFORE_OTHERS + _turn_of(ran.visit, position)
+
+    ranked = sorted(turns, key=lambda ran: (_is_routine(ran.visit), turns[ran]))
+    if own and len(ranked) < FEW_LINES:
+        ranked += _with_other_values(own, histories[blamed])[: FEW_LINES - len(ranked)]
+    return ranked
+
+
+def _turn_of(visit: Visit, position: int) -> float:
+    """Later lines come first. But a mistake that only shows much later is usually in a calculation or a condition."""
+    return position / 3 if calculates(visit) or visit.statement.is_branch else position
+
+
+def _new_lines(client: str, history: Sequence[Visit], seen: set[Hashable]) -> Iterator[_Ran]:
+    """Yield a client's lines, the latest first, except for those that have been `seen` to go the same way."""
+    for place, visit in reversed(list(enumerate(history))):
+        node = visit.statement.node
+        if isinstance(node, ast.While) and isinstance(node.test, ast.Constant):  # `while True` decides nothing.
+            continue
+        has_several_ways = visit.has_raised or isinstance(node, ast.If)
+        way = (visit.statement, visit.outcome if has_several_ways else "")
+        if way not in seen:
+            seen.add(way)
+            yield _Ran(client, place, visit)
+
+
+def _is_routine(visit: Visit) -> bool:
+    """Whether a line only prepares a variable, as ``changed = Watcher()`` does, or hands a value to its caller."""
+    match visit.statement.node:
+        case ast.Assign(value=ast.Call(func=ast.Name(), args=[], keywords=[])):
+            return True
+        case ast.Assign(value=ast.List(elts=[]) | ast.Dict(keys=[])) | ast.AnnAssign(value=ast.List(elts=[])):
+            return True
+        case ast.Return(value=ast.Name() | ast.JoinedStr()):
+            return visit.caller is not None
+    return False
+
+
+def _with_other_values(chosen: Sequence[_Ran], history: Sequence[Visit]) -> list[_Ran]:
+    """Earlier runs of a client's `chosen` lines in which they have returned something for other values."""
+    client = chosen[0].client
+    shown = {ran.visit.line().values for ran in chosen}
+    earlier = []
+    for place, visit in reversed(list(enumerate(history))):
+        values = visit.line().values
+        if isinstance(visit.statement.node, ast.Return) and values not in shown:
+            shown.add(values)
+            earlier.append(_Ran(client, place, visit))
+    return earlier
+
+
+def _line_of(ran: _Ran, known: set[tuple[str, str]]) -> PathLine:
+    """A line with its outcome, and with those of its values that are not `known` from the lines above it."""
+    visit = ran.visit
+    values = []
+    parts = [part for part in visit.parts if not any(isinstance(node, ast.Await) for node in ast.walk(part))]
+    for code, text in outermost(parts, visit.texts).items():
+        if (code, text) not in known:
+            known.add((code, text))
+            values.append(f"{code} = {text}")
+
+    node = visit.statement.node
+    outcomes = [visit.outcome]
+    is_answer_used = not isinstance(node, ast.Expr | ast.Return)  # A `return` tells its value anyway.
+    if visit.answer and is_answer_used:
+        outcomes.insert(0, tr("gets {value}", value=visit.answer))
+        if isinstance(node, ast.Assign) and isinstance(node.value, ast.Await):
+            known.add((ast.unparse(node.targets[0]), visit.answer))
+    return visit.line()._replace(
+        function=tr("{client}'s {function}", client=ran.client, function=visit.function),
+        outcome=tr("; ").join(filter(None, outcomes)),
+        values=tr(", ").join(values[:MOST_VALUES]),
+    )
