@@ -37,7 +37,7 @@ from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim.trace_files import command
 from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import lesson_after, system_for
+from consensus_lab.steps.path import lesson_after, path_lessons, system_for
 from consensus_lab.steps.searchable import can_search
 from consensus_lab.work.unit_progress import (
     finished_unit_notes,
@@ -89,6 +89,7 @@ LOWEST_PAGE = 6
 TRY_AGAIN = (
     "Some tests could not be judged, but your earlier passes still count. Try again: consensus-lab grade {typed}"
 )
+SIDE_TRIP = "This was the last lesson on the path. A side trip: {way}"
 MAIN_STEPS_PASSED = (
     "The main steps are done: {count} of {count} exercises have passed. The rest count only if the whole lesson was "
     "assigned."
@@ -473,7 +474,8 @@ def main_steps_lines(book: Workbook, report: Report, *, names_units: bool = True
     lines = [click.style(tr(MAIN_STEPS_PASSED, count=len(main_exercises(book.lesson))), fg="green")]
     next_lesson = lesson_after(book.lesson)
     if next_lesson is not None:
-        lines.append(tr("The next lesson: {way}", way=_way_to(next_lesson, book)))
+        sentence = SIDE_TRIP if _leaves_the_path(book.lesson, next_lesson) else "The next lesson: {way}"
+        lines.append(tr(sentence, way=_way_to(next_lesson, book)))
     return lines
 
 
@@ -599,8 +601,16 @@ def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:
         yield tr("The project is done." if is_project else "The lesson is done.")
     elif is_project:
         yield tr("The project is done. The next one: {way}", way=_way_to(next_lesson, book))
+    elif _leaves_the_path(book.lesson, next_lesson):
+        yield tr("The lesson is done.")
+        yield tr(SIDE_TRIP, way=_way_to(next_lesson, book))
     else:
         yield tr("The lesson is done. The next one: {way}", way=_way_to(next_lesson, book))
+
+
+def _leaves_the_path(lesson: Lesson, next_lesson: Lesson) -> bool:
+    on_the_path = path_lessons()
+    return lesson in on_the_path and next_lesson not in on_the_path
 
 
 def _way_to(lesson: Lesson, finished: Workbook) -> str:

@@ -40,6 +40,7 @@ from consensus_lab.work.unit_progress import is_further, main_exercises
 from consensus_lab.work.written import answers_only_in, is_blank
 
 SEE_MORE = "To see more: consensus-lab grade {typed}"
+FURTHER_ONES_FAIL = "The tests that pytest counts as failed all belong to further exercises."
 
 
 @dataclass(frozen=True)
@@ -76,7 +77,11 @@ class ShownFailure:
             return self._lines_on_previous_stage()
         if self._follows_main_steps:
             lines = main_steps_lines(self.book, self.whole_exercises)
-            return [*lines, _way_to_hand_in(self.book)] if self.is_only_an_offer else lines
+            if not self.is_only_an_offer:
+                return lines
+            done, *onward = lines
+            on_failures = [] if self.result.extra else [tr(FURTHER_ONES_FAIL)]  # pytest skips an extra exercise.
+            return [done, *on_failures, *onward, _way_to_hand_in(self.book)]
         if self.result.written or has_passed_main_steps(self.book, self.whole_exercises):
             return []
         return main_steps_lines(self.book, self.whole_exercises)

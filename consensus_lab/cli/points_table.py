@@ -59,7 +59,7 @@ class PointsTable:
         in_main_steps = _tests_of_main_steps(lessons[0]) if len(lessons) == 1 else []
         have_all_run = all(test["id"] in self._earned for test in in_main_steps)  # pytest may have stopped early.
         if in_main_steps and in_main_steps != required and have_all_run:
-            words = "{points} ({earned:g} of {worth:g} in the main steps)"
+            words = "{points} ({earned:g} of {worth:g} if only the main steps count)"
             row = tr(words, points=row, earned=self._earned_by(in_main_steps), worth=_worth_of(in_main_steps))
         return row
 

@@ -6,7 +6,7 @@ import click
 import pytest
 
 from consensus_lab.cli import learn
-from consensus_lab.cli.grade_report import advice, end_of_lesson, report_lines
+from consensus_lab.cli.grade_report import advice, end_of_lesson, main_steps_lines, report_lines
 from consensus_lab.cli.next_failure import failure_to_show, lines_after_a_pass
 from consensus_lab.cli.points_table import PointsTable
 from consensus_lab.grading.lessons import find_lesson
@@ -105,6 +105,14 @@ def test_after_the_main_steps_the_last_lines_say_so_first(wrong):
         assert said.startswith("The main steps are done: 5 of 5 exercises have passed. The rest count only if")
         assert "learn start 05_election" in said
         assert "Next is" not in said
+    assert ("all belong to further exercises" in text_of(shown.advice(is_abridged=False))) == (not wrong)
+
+
+def test_after_the_last_lesson_of_the_path_the_next_one_is_called_a_side_trip():
+    book = copy_of("locks")
+    report = graded(book, passed=range(1, 20))
+    for lines in (end_of_lesson(book, report), main_steps_lines(book, report)):
+        assert text_of(lines).endswith("on the path. A side trip: consensus-lab learn start 13_cluster")
 
 
 def test_the_last_main_step_alone_finishes_them_unless_another_has_changed_since():
@@ -170,7 +178,7 @@ def test_the_table_marks_its_rows_as_grade_does_and_accounts_for_every_point():
     assert [label[0] for label in labels if "(further)" in label] == ["1"]
     assert [label[0] for label in labels if "(extra)" in label] == ["7"]
     assert "12 of 12 points, and 2 extra" in by_grade
-    assert table.total() == "  12 of 12   in all, and 2 extra (10 of 10 in the main steps)"
+    assert table.total() == "  12 of 12   in all, and 2 extra (10 of 10 if only the main steps count)"
 
 
 def test_some_of_the_main_steps_get_no_total_of_the_main_steps():
