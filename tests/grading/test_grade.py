@@ -222,6 +222,13 @@ def test_the_output_of_a_submission_is_in_the_report(tiny: Lesson):
     assert [result.printed for result in report.results] == ["n=1\n", "n=2\n", ""]
 
 
+def test_a_long_output_begins_with_a_whole_line_and_says_what_is_missing(tiny: Lesson):
+    report = graded(tiny, "print('twelve chars\\n' * 999, end=''); return n")
+    notice, *lines = report.results[0].printed.splitlines()
+    assert set(lines) == {"twelve chars"}
+    assert notice == f"... {13 * (999 - len(lines))} characters before ..."
+
+
 def test_one_exercise_can_be_graded_alone_with_more_tests(tiny: Lesson, tmp_path: Path):
     hidden = TESTS.replace("SECONDS", "9").replace("points(1,", "points(4,")
     (tmp_path / "hidden.py").write_text(hidden, "utf-8")

@@ -209,7 +209,7 @@ class LoggedRun:
         result = self._result
         result.duration = round(result.duration + report.duration, 6)
         if call.when == "call":
-            result.printed = report.capstdout[-MOST_PRINTED:]
+            result.printed = _last_lines(report.capstdout)
         if result.status == "pass" and not report.passed:
             if report.skipped:
                 result.status = "skip"
@@ -330,6 +330,16 @@ def _allow_imports_from_lesson(folder: str) -> None:
     for file in (SOLUTIONS, WRONG, *secret_files):
         # With None in `sys.modules`, an import fails as if the module did not exist.
         sys.modules[file.removesuffix(".py")] = None  # type: ignore[assignment]
+
+
+def _last_lines(output: str) -> str:
+    """Shorten what a test has printed to its last whole lines, and say that the rest is missing."""
+    if len(output) <= MOST_PRINTED:
+        return output
+    end = output[-MOST_PRINTED:]
+    whole_lines = end.partition("\n")[2] or end
+    notice = tr("... {count} characters before ...", count=len(output) - len(whole_lines))
+    return f"{notice}\n{whole_lines}"
 
 
 def _positions_of(items: list[pytest.Item]) -> dict[str, int]:
