@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import lru_cache
 from itertools import count, takewhile
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
@@ -399,14 +400,13 @@ class Workbook:
                 return dict.fromkeys(names, checksum)
             # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
             remainder = set_aside_broken(read(self.exercise.read_bytes()))
-            module = parse(remainder.text.encode())
             modules = {file.name: read(file.read_bytes()) for file in own_modules(self.lesson, self.exercise)}
-            star_imports = ast.unparse(definitions_of(module, {"*"})) if modules else ""
+            star_imports = _code_of(remainder.text, frozenset("*")) if modules else ""
             checksums = {}
             for name in names:
                 others = self.lesson.needed_by_tests(name) if with_classes_of_tests else ()
                 needed = set() if remainder.lost.keys() & {name, *others} else {name, *others}
-                code = ast.unparse(definitions_of(module, needed))  # Comments and layout do not count as changes.
+                code = _code_of(remainder.text, frozenset(needed))
                 if code and modules:
                     code += "".join(imported_texts(f"{star_imports}\n{code}", modules.get).values())
                 checksums[name] = _checksum(code.encode())
@@ -761,6 +761,17 @@ def _exercises_of_steps(lesson: Lesson) -> list[str]:
         return list(dict.fromkeys(step["exercise"] for step in main_steps_first if "exercise" in step))
     except ValueError, LookupError, TypeError, AttributeError:
         return []
+
+
+@lru_cache(maxsize=128)
+def _code_of(text: str, names: frozenset[str]) -> str:
+    """What these names need of a file, without its comments and layout, which do not count as changes."""
+    return ast.unparse(definitions_of(_module_of(text), set(names)))
+
+
+@lru_cache(maxsize=1)
+def _module_of(text: str) -> ast.Module:
+    return parse(text.encode())
 
 
 def _differences_in(report: Report) -> dict[str, list[str]]:

@@ -12,6 +12,7 @@ import re
 import tokenize
 from dataclasses import dataclass, replace
 from difflib import SequenceMatcher
+from functools import cached_property, lru_cache
 
 from consensus_lab.grading.exercise_text import (
     DOCSTRING,
@@ -56,7 +57,7 @@ class Body:
     def file_text(self) -> str:
         return self.before + self.source + self.after
 
-    @property
+    @cached_property
     def method(self) -> str:
         """What the editor shows: the source without the class's indentation."""
         return tidy("".join(self._shown_lines()))
@@ -97,6 +98,7 @@ class Body:
         return syntax_error_in(f"class {self.exercise}:\n{self.source}") is None
 
 
+@lru_cache(maxsize=128)  # One command asks about the same file and its blank dozens of times.
 def body_of(text: str, exercise: str) -> Body | None:
     """Cut a file around the methods of the class `exercise`. None if it is not there."""
     text = with_plain_line_ends(text).removesuffix("\n") + "\n"

@@ -14,6 +14,7 @@ PARTS = (
     "released",
     "simulator",
     "grading",
+    "plain_pytest",
     "verdicts",
     "path_verdicts",
     "core_path",

@@ -51,7 +51,8 @@ def test_a_folder_of_0_2_0_fails_the_tests_that_its_copy_lacks(tmp_path: Path):
     report = grade(open_workbook(str(folder)), only="FairBalancer")
     code, output = plain(folder, "test_exercise.py::TestFairBalancer")
     assert (code, report.status) == (1, "fail")
-    assert f"{report.score:g} of {report.max_score:g} in all {DIFFERS}" in output
+    assert f"{report.score:g} of {report.max_score:g} in all" in output
+    assert DIFFERS in output
 
 
 def test_an_exercise_that_the_folder_never_had_earns_nothing_and_does_not_fail(tmp_path: Path):

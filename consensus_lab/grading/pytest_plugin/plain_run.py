@@ -10,6 +10,7 @@ A debugger cannot follow into another process. So under a debugger all tests run
 
 from __future__ import annotations
 
+import gc
 import re
 from collections import defaultdict
 from collections.abc import Generator, Iterator, Sequence
@@ -173,6 +174,10 @@ class PlainRun:
         # The tests that `grade` runs go to the front. They bypass pytest's setup and teardown, so the fixtures of an
         # ordinary test just before them would not be torn down properly.
         items[:] = sorted(reordered, key=self._counts_for_lesson, reverse=True)
+
+    def pytest_collection_finish(self) -> None:
+        """What has been imported is no garbage. pytest and Python would search it several times at their end."""
+        gc.freeze()
 
     def _counts_for_lesson(self, item: pytest.Item) -> bool:
         """Whether this test is worth points and is one of the lesson's originals, and not one that a student added."""

@@ -10,6 +10,7 @@ from __future__ import annotations
 import json
 import os
 import subprocess
+import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -26,20 +27,22 @@ class EarlyProcess(NamedTuple):
 
     process: subprocess.Popen[bytes]
     environment: dict[str, str]  # the variables with which it was started
+    folder: str  # an empty one, for its copy of the tests
 
     def expect(self, tests: Path) -> None:
-        """Let the process import what this file of tests needs, while the caller is busy with other things."""
-        send_line(self.process, {"tests": str(tests)})
+        """Let the process get ready for this file of tests, while the caller is busy with other things."""
+        send_line(self.process, {"tests": str(tests), "folder": self.folder})
 
 
 @contextmanager
 def start_early() -> Iterator[EarlyProcess]:
     """Start a process that imports pytest, for `warm_process.early_start`. It is ended when the context ends."""
-    process = start_warm_process(ONCE)
-    try:
-        yield EarlyProcess(process, surroundings())
-    finally:
-        end_warm_process(process)
+    with tempfile.TemporaryDirectory(prefix="consensus-lab-", ignore_cleanup_errors=True) as folder:
+        process = start_warm_process(ONCE)
+        try:
+            yield EarlyProcess(process, surroundings(), folder)
+        finally:
+            end_warm_process(process)
 
 
 def start_warm_process(*arguments: str) -> subprocess.Popen[bytes]:

@@ -7,7 +7,7 @@ or of a teacher's own lesson, so each run reads those files anew.
 
 For each run, the warm process reads a line of JSON from its standard input: [pytest's arguments, the file for the
 output, the working folder]. It answers with the process id of the fork, as in `<forked 14298>`, and later with its exit
-code, as in `<ended 0>`. A process that was started early may first get the line {"tests": the file that it will run}.
+code, as in `<ended 0>`. A process that was started early may first get {"tests": their file, "folder": an empty one}.
 
 Windows has no fork, and on macOS it is not safe. There a spare process does the imports in the background, and serves a
 single run itself. Then the next spare is started.
@@ -267,9 +267,7 @@ def main(arguments: list[str]) -> None:
     choose()  # the language
     if paths:
         tests, own_folder = paths
-        warm_up(tests)
-        with suppress(Exception):  # If pytest is broken, the run will say so.
-            import_module(READY_SESSION).get_ready(tests, own_folder)
+        _get_ready(tests, own_folder)
     else:
         import_pytest()
     _serve_requests(once=ONCE in arguments)
@@ -277,11 +275,17 @@ def main(arguments: list[str]) -> None:
         shutil.rmtree(own_folder, ignore_errors=True)  # The input has ended, so the grader may have been killed.
 
 
+def _get_ready(tests: Path, own_folder: Path) -> None:
+    warm_up(tests)
+    with suppress(Exception):  # If pytest is broken, the run will say so.
+        import_module(READY_SESSION).get_ready(tests, own_folder)
+
+
 def _serve_requests(*, once: bool) -> None:
     """Run pytest for each line of the standard input."""
     for request in map(json.loads, sys.stdin):
         if isinstance(request, dict):
-            import_for(Path(request["tests"]))
+            _get_ready(Path(request["tests"]), Path(request["folder"]))
             continue
         gc.freeze()  # Later garbage collections need not visit all that was imported.
         gc.enable()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always
+from consensus_lab.check.engine.select_engine import Engine, has_numpy
 from consensus_lab.grading.schedules import Game
 from consensus_lab.kernel import Process
 from consensus_lab.protocols import paxos
@@ -16,6 +17,9 @@ from consensus_lab.protocols.paxos.teaching.wrong_variants import (
     NoPromiseCheck,
     OwnValue,
 )
+
+ENGINE: Engine = "numpy" if has_numpy() else "python"
+"""Both searches are large, so "auto" would begin in Python only to start over."""
 
 
 def nothing_of(process: Process) -> None:
@@ -33,6 +37,7 @@ PAXOS = (
         explore(
             paxos.cast(proposers=2, acceptors=3, learners=1, acceptor=NoPromiseCheck),
             timeouts=0,
+            engine=ENGINE,
             sees=nothing_of,
         ),
         Always((agreement,)),
@@ -42,6 +47,7 @@ PAXOS = (
         explore(
             paxos.cast(proposers=2, acceptors=3, learners=1, proposer=OwnValue),
             timeouts=0,
+            engine=ENGINE,
             sees=nothing_of,
         ),
         Always((agreement,)),
