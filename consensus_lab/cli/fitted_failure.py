@@ -156,7 +156,13 @@ def _fitted_report(sections: Sequence[Section], details: list[str], width: int, 
         before = sections[:position]
         after = sections[position + 1 :]
         reserved = sum(len(_blocks_of(section, width)[0]) for section in before)
-        code_rows = _fitted_section(with_lines, width, height, reserved)
+        further_rows = []
+        if after and after[0].lines:  # These few lines have made the message of that step.
+            further_rows = _beginning_of(after[:1], width, height // 2)
+            after = after[1:]
+        code_rows = _fitted_section(with_lines, width, height - len(further_rows), reserved)
+        if len(code_rows) + len(further_rows) <= height:
+            code_rows += further_rows
 
     room = height - len(code_rows)
     leading_rows = _beginning_of(before, width, room)

@@ -144,7 +144,7 @@ def test_of_a_loop_only_the_last_pass_is_shown(student):
         (6, "nothing to loop over"),
         (8, "condition false, with server.reads = 3"),
         (10, "the last of 2 iterations"),
-        (11, "server.reads = 4"),
+        (11, "before this line, server.reads = 4"),
         (12, "condition true, with server.reads = 5"),
     ]
 

@@ -11,6 +11,7 @@ import pytest
 from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
 from consensus_lab.check.claims import Always
 from consensus_lab.check.explore import explore
+from consensus_lab.cli.fitted_failure import fitted_failure
 from consensus_lab.cli.grade_report import exercise_lines, failure_lines, report_pages, rows_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
@@ -61,6 +62,10 @@ from consensus_lab.protocols.atomic_commit import Abort, Begin
 @message
 class Tick:
     pass
+
+@message
+class Look:
+    place: int
 
 @message
 class Hello:
@@ -118,6 +123,16 @@ FORGETS_ITSELF = """
     def hear(self, hello, ctx):
         self.votes |= {ctx.sender}
 """
+SENDS_NONSENSE = """
+    @upon(Begin)
+    def begin(self, begin, ctx):
+        place = len(self.servers) + 1
+        ctx.send(self.servers[-1], Look(place))
+
+    @upon(Look)
+    def look(self, look, ctx):
+        self.phase = self.servers[look.place]
+"""
 FAILED = Result("id", "It decides", "2.1", "Loss", "Loss", 5, 0, "", False, "fail", "Harm.")
 
 
@@ -154,6 +169,13 @@ def test_an_exception_has_its_lines_and_the_last_changes_other_than_ticks(judge)
     assert (path.lines[-1].code, path.lines[-1].outcome) == ("self.phase.upper()", "raises AttributeError")
     assert values.changes == (("phase", "None", ""), ("ticks", "8", "9"))
     assert [item.remark for item in run.items if item.is_marked] == ["phase: idle → None"]
+
+
+def test_an_exception_shows_the_lines_that_made_its_message():
+    screen = click.unstyle("\n".join(fitted_failure(failure_of(SENDS_NONSENSE), 80, 10)))
+    assert re.search(
+        r"look.place\].*s1 made such a message in step 1.*servers\) \+ 1.*Look\(place\)", screen, re.DOTALL
+    )
 
 
 def test_a_needless_timeout_says_when_its_timer_fired():

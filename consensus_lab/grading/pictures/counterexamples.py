@@ -17,14 +17,14 @@ from contextlib import suppress
 from pathlib import Path
 
 from consensus_lab.check.fuzz.counterexample import MAX_RUN_LINES, Counterexample, end_rows, packed
-from consensus_lab.grading.pictures.outline import Focus, last_obstacle, outline
+from consensus_lab.grading.pictures.outline import Focus, last_obstacle, lines_that_make, outline
 from consensus_lab.grading.pictures.paths import PathTracer
 from consensus_lab.grading.pictures.quorums import failing_quorum
 from consensus_lab.grading.pictures.servers import ServerRows, differing, fields_named_in
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
-from consensus_lab.narrator.events import happening
+from consensus_lab.narrator.events import happening, sends
 from consensus_lab.narrator.lines import WIDTH, Line, Weight, repeated, selection
 from consensus_lab.narrator.origins import log_index_of
 from consensus_lab.narrator.runs import FAULT_MARK
@@ -92,12 +92,8 @@ class _RunPicture:
             items.append(self._disk_of(node, after=number - 1))
         sections = [Section(suspect.heading, tuple(items))]
 
-        # Take the step again to trace the student's code. The path counts only if the step has the same outcome.
-        with suppress(Exception, TimeLimit):
-            with self._tracer.tracing():
-                again = self._run.world_after(number - 1).step(step.choice, step.now)
-            if again.outcome == step.outcome:
-                sections.append(self._traced_lines(number, self._focus(number, suspect)))
+        if self._repeats(number, self._tracer):
+            sections.append(self._traced_lines(number, self._focus(number, suspect)))
 
         if isinstance(step.choice, Recover):
             heading = tr("{node} before its crash and after its restart", node=node)
@@ -146,9 +142,33 @@ class _RunPicture:
         sections = [
             Section(tr("{node} raises an exception in step {step}.", node=node, step=number), tuple(items)),
             self._traced_lines(number, Focus(changed_fields=differing(old, new))),
+            *self._origin_of_message(pick),
             Section(tr("{node} before step {step} and after the exception", node=node, step=number), changes=changes),
         ]
         return sections, last_changes
+
+    def _origin_of_message(self, pick: Pick) -> list[Section]:
+        """The lines that have made the message on which a rule raises, because its contents may be what is wrong."""
+        arrival = pick.choice
+        if not isinstance(arrival, Deliver) or arrival.sender not in self._run.servers:
+            return []
+        for number in self._run.earlier_steps_of(arrival.sender, self._end + 1):
+            if any(send.to == arrival.to and send.message == arrival.message for send in sends(self._run.step(number))):
+                tracer = PathTracer(self._files, self._words.value)
+                visits = tracer.visits if self._repeats(number, tracer) else []
+                name = type(arrival.message).__name__
+                heading = tr("{node} made such a message in step {step}", node=arrival.sender, step=number)
+                return [Section(heading, lines=lines_that_make(name, visits))]
+        return []
+
+    def _repeats(self, number: int, tracer: PathTracer) -> bool:
+        """Take a step again to trace the student's code. The path counts only if the step has the same outcome."""
+        step = self._run.step(number)
+        with suppress(Exception, TimeLimit):
+            with tracer.tracing():
+                again = self._run.world_after(number - 1).step(step.choice, step.now)
+            return tracer.is_complete and again.outcome == step.outcome
+        return False
 
     def _traced_lines(self, number: int, focus: Focus) -> Section:
         heading = tr("The lines of your code that ran in step {step}", step=number)

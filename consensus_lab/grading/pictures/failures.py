@@ -13,7 +13,7 @@ from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, SubjectCase
 from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.tasks import task_of
+from consensus_lab.grading.tasks import CARD, task_of
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
@@ -24,8 +24,8 @@ PATIENCE = 2.0  # seconds of CPU time for one picture, which usually takes a hun
 
 @cache
 def taught_in(lesson: Lesson) -> frozenset[str]:
-    """The words and names that a lesson's handout and its exercise.py use."""
-    return names_in(lesson.read("README.md") + lesson.read("exercise.py"))
+    """The words and names that a lesson's handout and its exercise.py use. Its rules card is only for looking up."""
+    return names_in(CARD.sub("", lesson.read("README.md")) + lesson.read("exercise.py"))
 
 
 def introduced_for(lesson: Lesson, exercise_name: str) -> frozenset[str]:

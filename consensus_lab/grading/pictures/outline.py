@@ -65,6 +65,20 @@ def outline(visits: Sequence[Visit], heading: str, focus: Focus) -> CodePath:
     return CodePath(abridged_heading(heading) if len(kept) < len(visits) else heading, lines)
 
 
+def lines_that_make(class_name: str, visits: Sequence[Visit]) -> tuple[PathLine, ...]:
+    """The line that makes a message of this class, after the last calculation that feeds it.
+
+    There are none if the step makes several such messages, because we cannot tell which of them is meant.
+    """
+    call = re.compile(rf"\b{re.escape(class_name)}\(")
+    makers = [visit for visit in visits if call.search(visit.statement.code)]
+    if len(makers) != 1:
+        return ()
+    feeders = feeders_of(makers[0], visits)
+    calculations = [visit for visit in visits[: visits.index(makers[0])] if visit in feeders and calculates(visit)]
+    return tuple(visit.line()._replace(values="") for visit in (*calculations[-1:], *makers))
+
+
 def _distance(visit: Visit, visits: Sequence[Visit], focus: Focus) -> float:
     fields = set(_fields_set_by(visit))
     if visit.has_raised:

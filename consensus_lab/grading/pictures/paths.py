@@ -62,8 +62,15 @@ class Visit:
 
     def line(self) -> PathLine:
         values = [f"{code} = {text}" for code, text in outermost(self.parts, self.texts).items()]
-        shown = tr(", ").join(values[:MOST_VALUES])
-        return PathLine(self.function, self.statement.lines[0], cut(self.statement.code), self.outcome, shown)
+        code = cut(self.statement.code)
+        return PathLine(self.function, self.statement.lines[0], code, self.outcome, self.listed(values))
+
+    def listed(self, values: Sequence[str]) -> str:
+        """Join the texts of this line's values. Beside ``n += 1``, a bare "n = 4" would look like the result."""
+        text = tr(", ").join(values[:MOST_VALUES])
+        if text and isinstance(self.statement.node, ast.AugAssign) and not self.outcome:
+            return tr("before this line, {values}", values=text)
+        return text
 
 
 class PathTracer:

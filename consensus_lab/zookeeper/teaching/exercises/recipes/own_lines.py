@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.grading.pictures.expressions import outermost
 from consensus_lab.grading.pictures.outline import calculates
-from consensus_lab.grading.pictures.paths import MOST_VALUES, PathTracer, Visit
+from consensus_lab.grading.pictures.paths import PathTracer, Visit
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import CodePath, PathLine
@@ -188,5 +188,5 @@ def _line_of(ran: _Ran, known: set[tuple[str, str]]) -> PathLine:
     return visit.line()._replace(
         function=tr("{client}'s {function}", client=ran.client, function=visit.function),
         outcome=tr("; ").join(filter(None, outcomes)),
-        values=tr(", ").join(values[:MOST_VALUES]),
+        values=visit.listed(values),
     )
