@@ -31,7 +31,6 @@ class UnsavedDialog(ChooseDialog):
     """Answers whether to leave all the same. Neither Enter nor a second q does so, because they come by habit."""
 
     BINDINGS = [Binding("y,Y", "dismiss(True)")]
-    DEFAULT_CSS = "UnsavedDialog #unsaved { height: auto; max-height: 12; margin-bottom: 1; }"
     AUTO_FOCUS = "Options"
 
     def __init__(self, drafts: Sequence[Draft], *, ends_program: bool) -> None:
@@ -40,5 +39,6 @@ class UnsavedDialog(ChooseDialog):
         else:
             leave = tr("y  leave this page, and keep the text until the program ends")
         entries = [(tr("stay"), False), (leave, True)]
-        text = VerticalScroll(Static(Text(unsaved_text(drafts))), id="unsaved")
+        text = VerticalScroll(Static(Text(unsaved_text(drafts))))
+        text.set_styles("max-height: 12; margin-bottom: 1;")  # The answers must stay in sight below a long rule.
         super().__init__(tr("Your work is not saved"), entries, chosen=False, hint=tr("esc stays"), above=[text])
