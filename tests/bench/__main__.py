@@ -14,6 +14,7 @@ PARTS = (
     "released",
     "simulator",
     "grading",
+    "known_files",
     "plain_pytest",
     "verdicts",
     "path_verdicts",
@@ -43,6 +44,7 @@ PARTS = (
     "on_log",
     "fixture",
     "projects",
+    "growth",
 )
 LONG = ("millions", "site")
 """Run only when named, because they take many minutes."""
