@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import sys
 import traceback
-from collections import Counter
 from collections.abc import Callable
 from contextlib import redirect_stdout, suppress
 from types import FrameType
@@ -18,6 +17,34 @@ from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
 
 MOST = 10_000
 """The number of characters that are kept of each step's output."""
+LAST_LINES = 5
+"""If a step prints more, these are kept as well. They show where an endless loop was when it was stopped."""
+
+
+class _Excess:
+    """The output of a step that has found no room, of which only the end is kept."""
+
+    def __init__(self) -> None:
+        self.length = 0
+        self.end = ""
+
+    def add(self, text: str) -> None:
+        self.length += len(text)
+        self.end = (self.end + text)[-MOST:]
+
+    def after(self, beginning: str) -> str:
+        """Return the step's output with a notice in place of its middle. A line is cut only if it is the first one."""
+        whole_lines = beginning[: beginning.rfind("\n") + 1] or beginning
+        if self.length == len(self.end):
+            further_lines = (beginning.removeprefix(whole_lines) + self.end).splitlines(keepends=True)
+        else:
+            further_lines = self.end.splitlines(keepends=True)[1:]
+        ending = "".join(further_lines[-LAST_LINES:])
+        count = len(beginning) + self.length - len(whole_lines) - len(ending)
+        if count == 0:
+            return whole_lines + ending
+        notice = tr("... {count} more characters. Print less in one step to see them.", count=count)
+        return f"{whole_lines.rstrip()}\n{notice}\n{ending}"
 
 
 class Printed(io.TextIOBase):
@@ -32,7 +59,8 @@ class Printed(io.TextIOBase):
     def __init__(self, step: Callable[[], int]) -> None:
         self.text: dict[int, str] = {}
         self._step = step
-        self._dropped: Counter[int] = Counter()
+        self._excess: dict[int, _Excess] = {}
+        self._step_with_open_line: int | None = None  # `print` writes one line in several pieces
         self._redirected = redirect_stdout(self)
 
     def __enter__(self) -> Printed:
@@ -41,28 +69,28 @@ class Printed(io.TextIOBase):
 
     def __exit__(self, *raised: object) -> None:
         self._redirected.__exit__(None, None, None)
-        for step, count in self._dropped.items():
-            notice = tr("... {count} more characters. Print less in one step to see them.", count=count)
-            self.text[step] = f"{self.text[step].rstrip()}\n{notice}\n"
+        for step, excess in self._excess.items():
+            self.text[step] = excess.after(self.text[step])
 
     def writable(self) -> bool:
         return True
 
     def write(self, text: str) -> int:
         step = self._step()
-        output = self.text.get(step, "")
-        room = max(0, MOST - len(output))
-        kept = text[:room]
-        if len(kept) < len(text):
-            self._dropped[step] += len(text) - len(kept)
-        for line in kept.splitlines(keepends=True):
-            starts_a_line = not output or output.endswith("\n")  # `print` writes one line in several pieces
-            node = node_of(sys._getframe()) if starts_a_line else ""
-            output += f"{node}: {line}" if node else line
-            self.text[step] = output
+        for piece in text.splitlines(keepends=True):
+            node = "" if step == self._step_with_open_line else node_of(sys._getframe())
+            self._keep(step, f"{node}: {piece}" if node else piece)
+            self._step_with_open_line = None if piece.endswith("\n") else step
         if self.echo is not None:
             self.echo.write(text)
         return len(text)
+
+    def _keep(self, step: int, piece: str) -> None:
+        output = self.text.get(step, "")
+        room = MOST - len(output)
+        self.text[step] = output + piece[:room]
+        if len(piece) > room:
+            self._excess.setdefault(step, _Excess()).add(piece[room:])
 
     def muted(self) -> redirect_stdout[io.StringIO]:
         """Return a context manager that drops all output, for code that repeats earlier steps.

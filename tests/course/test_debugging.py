@@ -161,10 +161,14 @@ def test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print(tmp_path,
 
 def test_what_a_report_leaves_out_is_counted():
     with Printed(lambda: 7) as printed:
-        print("line\n" * 2_001, end="")
-    _, before, last, after = printed_lines(printed.text, 2)
-    assert_shows("1999 lines before ... --again", before)
-    assert (last, "5 more characters" in after) == ("   7  line", True)
+        for number in range(5_000):
+            print(f"row {number:04}")
+    _, before, *shown = printed_lines(printed.text, 7)
+    assert_shows("1110 lines before ... --again", before)
+    whole_line, notice, *last_lines = (line.removeprefix("   7  ") for line in shown)
+    assert whole_line == "row 1110"
+    assert notice.startswith(f"... {9 * (4_995 - 1_111)} more characters")
+    assert last_lines == [f"row {number}" for number in range(4_995, 5_000)]
 
 
 @pytest.mark.soak_only(ci_runs="test_the_key_d_stops_in_the_rule_and_the_step_view_shows_its_print")
