@@ -64,7 +64,31 @@ class Traffic(NamedTuple):
     tokens: dict[Arrow, Area]  # the level stretch of each message's line on which its token comes to rest
 
 
-def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: float = 1) -> Traffic:
+class Routes(NamedTuple):
+    """The ways of a round's messages."""
+
+    nets: list[list[Wire]]
+    unplaced: list[Arrow]
+
+
+class RouteCache:
+    """The routes of the latest picture. The frames of a motion mostly have the same, and finding them is slow."""
+
+    def __init__(self) -> None:
+        self._inputs: tuple[object, ...] = ()
+        self._routes = Routes([], [])
+
+    def routes(
+        self, canvas: Canvas, stage: WiringSpace, scene: Scene, bright: list[Arrow], faint: list[Arrow]
+    ) -> Routes:
+        inputs = (stage, bright, faint, scene, canvas.unused_cells())
+        if inputs != self._inputs:
+            self._routes = _find_routes(canvas, stage, scene, bright, faint)
+            self._inputs = inputs
+        return self._routes
+
+
+def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: float, cache: RouteCache) -> Traffic:
     """Draw the messages of a scene, when they have come the share `travel` of their way."""
     arrows = [arrow for arrow in scene.arrows if arrow.sender in stage.seats or arrow.to in stage.seats]
     faint = [arrow for arrow in arrows if arrow.is_faint]
@@ -72,17 +96,11 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
     exchange = _exchange_in(arrows, stage, scene)
     if exchange and _draw_exchange(canvas, stage, scene, exchange, travel):
         arrows = [arrow for arrow in arrows if arrow not in exchange]
-    router, unplaced = _routed(canvas, stage, scene, arrows)
-    if not stage.tears:
-        _route_cuts(router, scene)
-        _route_repairs(router, scene)
-    _route_faint(router, scene, faint)
-    if faint and not _shows_whole(router, faint) and (stage.tears or not scene.drawn_cuts):
-        router = _with_stubs_last(canvas, stage, scene, arrows, faint) or router
+    routes = cache.routes(canvas, stage, scene, arrows, faint)
 
     tokens = {}
-    laid = [wire for net in router.nets for wire in net]
-    nets = [[_stopped_short(wire, laid, stage) for wire in net] for net in router.nets]
+    laid = [wire for net in routes.nets for wire in net]
+    nets = [[_stopped_short(wire, laid, stage) for wire in net] for net in routes.nets]
     wires = [wire for net in nets for wire in net]
     for wire in wires:
         if wire.name:
@@ -98,7 +116,7 @@ def draw_messages(canvas: Canvas, stage: WiringSpace, scene: Scene, travel: floa
     _draw_lines(canvas, stage, scene, nets, travel)
     for net in nets:
         _count_at_tear(canvas, stage, scene, net, travel)
-    return Traffic(unplaced, tokens)
+    return Traffic(routes.unplaced, tokens)
 
 
 def _stopped_short(wire: Wire, wires: Sequence[Wire], stage: WiringSpace) -> Wire:
@@ -139,6 +157,18 @@ def in_words(arrows: Sequence[Arrow]) -> str:
 
 
 # -- choosing the ways -------------------------------------------------------------------------------------------------
+
+
+def _find_routes(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow], faint: list[Arrow]) -> Routes:
+    """Lay the bright arrows, then the cut and the repaired links, and then the faint arrows."""
+    router, unplaced = _routed(canvas, stage, scene, arrows)
+    if not stage.tears:
+        _route_cuts(router, scene)
+        _route_repairs(router, scene)
+    _route_faint(router, scene, faint)
+    if faint and not _shows_whole(router, faint) and (stage.tears or not scene.drawn_cuts):
+        router = _with_stubs_last(canvas, stage, scene, arrows, faint) or router
+    return Routes(router.nets, unplaced)
 
 
 def _routed(canvas: Canvas, stage: WiringSpace, scene: Scene, arrows: list[Arrow]) -> tuple[Router, list[Arrow]]:

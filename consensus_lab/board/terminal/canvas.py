@@ -78,7 +78,15 @@ class Canvas:
         """Whether these cells of one row exist, and nothing has been drawn on them, not even a space."""
         if x < 0 or y < 0 or x + width > self.width:
             return False
-        return y >= len(self.rows) or all(cell is BLANK for cell in self.rows[y][x : x + width])
+        if y >= len(self.rows):
+            return True
+        if width == 1:  # The search for a line's way asks this for each cell.
+            return self.rows[y][x] is BLANK
+        return all(cell is BLANK for cell in self.rows[y][x : x + width])
+
+    def unused_cells(self) -> list[list[bool]]:
+        """For each cell of each row, whether nothing has been drawn on it."""
+        return [[cell is BLANK for cell in row] for row in self.rows]
 
     def write(self, x: int, y: int, *spans: Span) -> bool:
         """Write spans one after another. If any of their cells is in use, write nothing and return False."""

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.focus.news import main_events, news_of_nodes
 from consensus_lab.board.slide import Arrow, Frame, Scene, Slide
-from consensus_lab.board.terminal.arrows import draw_messages, in_words
+from consensus_lab.board.terminal.arrows import RouteCache, draw_messages, in_words
 from consensus_lab.board.terminal.bands import draw_tears
 from consensus_lab.board.terminal.canvas import Area, Canvas, Line, Span, length_of
 from consensus_lab.board.terminal.columns import Loss
@@ -67,6 +67,7 @@ class Layout(NamedTuple):
     plans: dict[type, Plan]  # by the kind of body
     body_width: int  # less than the picture's if a tree stands beside the body
     stills: dict[tuple[int, int, bool], Still]  # the latest, by its scene's index, its height, and `has_speech`
+    routes: RouteCache
 
     @property
     def loss(self) -> Loss:
@@ -225,7 +226,7 @@ def _measured(whole: Frame, noted: list[tuple[Scene, str]], size: Size, seats: M
         story = seats.get(kind)
         kept = story.for_branch(frame) if isinstance(story, GridPlan | TreePlan) else None
         plans[kind] = kept or PLANS[kind](frame, body_width, max(height - reserve, 1), heights)
-    return Layout(frame, remarks, plans, body_width, stills={})
+    return Layout(frame, remarks, plans, body_width, stills={}, routes=RouteCache())
 
 
 # -- drawing -----------------------------------------------------------------------------------------------------------
@@ -255,7 +256,7 @@ def _draw_body(layout: Layout, index: int, width: int, height: int, moment: Mome
     unplaced = ""
     tokens = {}
     if moment.travel is not None:
-        traffic = draw_messages(canvas, stage, scene, moment.travel)
+        traffic = draw_messages(canvas, stage, scene, moment.travel, layout.routes)
         tokens = traffic.tokens
         unplaced = in_words(traffic.unplaced)
         if unplaced and not scene.details:

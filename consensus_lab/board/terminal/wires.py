@@ -298,6 +298,7 @@ class Router:
         """The wires of a fan with its trunk at x. Empty if one of them finds no way."""
         wires: list[Wire] = []
         lead: list[Cell] = []
+        open_trunk: set[Cell] = set()  # The wires share their trunk, so each cell of it is checked only once.
         for arrow in fan.arrows:
             leaf = self.stage.seats[fan.leaf_of(arrow)]
             hub_row = self.stage.seats[fan.hub].box.middle if fan.tear is None else fan.tear
@@ -313,8 +314,9 @@ class Router:
             if not branch or not lead:
                 return []
             trunk = [(x, y) for y in _between(lead[-1][1], branch[-1][1])]
-            if not self._is_open(trunk, crossing="─"):
+            if not self.is_free([trunk[0], trunk[-1]]) or not self.is_free(set(trunk) - open_trunk, crossing="─"):
                 return []
+            open_trunk.update(trunk)
             outward = [*lead[:-1], *trunk, *reversed(branch[:-1])]
             token, token_at = self._token_of(arrow, fan, branch, lead, is_alone)
             if token_at is None:
