@@ -14,9 +14,11 @@ violates it. The helpers at the end of the file read the votes from the disks.
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping
 from functools import cache
 from itertools import pairwise
+from operator import attrgetter
 
 from consensus_lab.kernel import Address, Decision, View, invariant, summary
 from consensus_lab.kernel.notation import render
@@ -304,15 +306,18 @@ def p2c(view: View) -> str | None:
     for their votes, and relies on their promises.
     """
     quorum = first_initial_process(view, Proposer).promise_quorum
-    all_votes = votes_by_acceptor(view)
+    all_votes = {
+        acceptor: _in_ballot_order(its_votes)
+        for acceptor, its_votes in votes_by_acceptor(view).items()
+    }
     # Several nodes may have the same proposal, and it is enough to check it once. `who`
     # is a text for the report, such as "a1 accepted" or "p1 proposed".
     who_has = {proposal: who for who, proposal in issued(view)}
     for proposal, who in who_has.items():
         last_votes: dict[Address, Accept | None] = {}
         for acceptor, its_votes in all_votes.items():
-            lower_votes = (vote for vote in its_votes if vote.ballot < proposal.ballot)
-            last_votes[acceptor] = highest(lower_votes)
+            lower = bisect_left(its_votes, proposal.ballot, key=attrgetter("ballot"))
+            last_votes[acceptor] = its_votes[lower - 1] if lower else None
         if not _some_quorum_allows(proposal.value, last_votes, quorum):
             rival = highest(
                 vote
@@ -324,6 +329,14 @@ def p2c(view: View) -> str | None:
                 f"{who} {show(proposal)}, despite an earlier vote for {render(value)}"
             )
     return None
+
+
+def _in_ballot_order(votes: Iterable[Accept]) -> list[Accept]:
+    """The first vote of each ballot, the lowest ballot first."""
+    first_votes: dict[Ballot, Accept] = {}
+    for vote in votes:
+        first_votes.setdefault(vote.ballot, vote)
+    return [first_votes[ballot] for ballot in sorted(first_votes)]
 
 
 def _some_quorum_allows(
