@@ -19,6 +19,7 @@ from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.scenarios import syntax_trees
 from consensus_lab.sim.trace_files import command
 from consensus_lab.sweep.outputs import Outputs
 from consensus_lab.sweep.sweep import Sweep
@@ -208,7 +209,7 @@ def _anonymous_copy(attempts: list[Attempt], submissions: Submissions) -> Row | 
             docstring = f'"""Lesson {row["lesson"]}: an example"""\n'
             text = docstring + _without_comments(original["text"])
             other_files = {name: _without_comments(code) for name, code in original.get("beside", {}).items()}
-        except SyntaxError, ValueError, RecursionError:
+        except SyntaxError, ValueError:
             continue  # the code cannot be parsed, so its comments cannot be removed
         all_text = " ".join([text, *other_files.keys(), *other_files.values()])
         if not _mentions_student(all_text, row):
@@ -237,7 +238,7 @@ def _mentions_student(text: str, row: Row) -> bool:
 
 def _without_comments(code: str) -> str:
     """Remove the comments and docstrings from Python code. Parsing and unparsing drops the comments."""
-    tree = ast.parse(code)
+    tree = syntax_trees.parse(code)
     for node in ast.walk(tree):
         if isinstance(node, ast.Module | ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             if ast.get_docstring(node) is not None:

@@ -321,10 +321,11 @@ def grade_submission(common: Row, submission: Row) -> Tally:
                 selected=selected_tests,
                 assigned=common.get("assigned", {}).get(workbook.lesson.name, []),
             )
-        except (BadInput, GraderFailed) as error:
-            status = "unjudged" if isinstance(error, GraderFailed) else "error"
+        except Exception as error:  # Whatever a file does to the grader, its student must keep a row.
+            status = "error" if isinstance(error, BadInput) else "unjudged"
+            reason = str(error) if isinstance(error, BadInput | GraderFailed) else f"{type(error).__name__}: {error}"
             row.update(lesson="", score=0.0, max_score=0.0, status=status, report=ungraded_report(submission))
-            return _tally_of_student(row, _with_real_names(str(error), answers_file, submission))
+            return _tally_of_student(row, _with_real_names(reason, answers_file, submission))
 
         # If strict, a missing exercise counts as failed.
         counted_report = report.with_absent_failed() if "assigned" in common else report

@@ -181,3 +181,16 @@ def test_hidden_tests_count_and_a_submission_that_opens_them_is_named(tmp_path: 
     lines = sweep("submissions", tmp_path / "class", "--tests", hidden, "--workers", 1).stdout.splitlines()
     assert lines[2].startswith("  ada  1/")
     assert lines[4:] == ["To decide:", "  - ada: Look at this submission: it tried to open hidden.py"]
+
+
+def test_a_student_whose_file_breaks_the_grader_keeps_a_row_without_a_score(tmp_path: Path, monkeypatch) -> None:
+    def break_down(*arguments, **options):
+        raise RecursionError("too deep")
+
+    monkeypatch.setattr("consensus_lab.sweep.kinds.grade", break_down)
+    hand_in(tmp_path / "class" / "ada.py")
+    grades = tmp_path / "grades.csv"
+    shown = sweep("submissions", tmp_path / "class", "--csv", grades, "--workers", 1)
+    (row,) = csv.DictReader(grades.read_text("utf-8-sig").splitlines())
+    assert (row["student_id"], row["score"]) == ("ada", "")
+    assert "RecursionError" in shown.output

@@ -13,6 +13,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 
+from consensus_lab.scenarios import syntax_trees
+
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 Definition = ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef
 MUTABLE_CALLS = frozenset(
@@ -31,7 +33,7 @@ class Source:
 
     @cached_property
     def tree(self) -> ast.Module:
-        return ast.parse(self.text, self.file)
+        return syntax_trees.parse(self.text, self.file)
 
     @cached_property
     def imported(self) -> dict[str, str]:
