@@ -23,6 +23,7 @@ from unittest.mock import patch
 import psutil
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.scenarios.releases import current_release
 from tests.bench.screen import Terminal
 from tests.check.linearizability.long_histories import valid_history, with_stale_read
 
@@ -95,7 +96,7 @@ def history(model: str, *, is_valid: bool) -> Callable[[int], str]:
 
 def lecture(size: int) -> str:
     slides = "card A point\n  - Its reason\n\nstory paxos/duel 0-4\n\n" * (size // 2)
-    return written("talk.lecture", f"consensus-lab lecture 5\ntitle: Growth\n\n{slides}")
+    return written("talk.lecture", f"consensus-lab lecture 5\nrelease: {current_release()}\ntitle: Growth\n\n{slides}")
 
 
 def answer_with_helpers(size: int) -> str:
