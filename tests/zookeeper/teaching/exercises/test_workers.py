@@ -125,7 +125,9 @@ def test_a_known_bug_is_refuted_with_its_cause_by_a_run_that_can_be_opened(name:
     if name in LOSSES:
         assert when.endswith(LOSSES[name])
     assert len(result.message.splitlines()) <= 40
-    told_in_picture = [f"{item.label} {item.text}".strip() for item in result.picture.sections[0].items]
+    code, run, *_ = result.picture.sections
+    assert code.lines
+    told_in_picture = [f"{item.label} {item.text}".strip() for item in run.items]
     assert told_in_picture == re.findall(r"(?m)^ +(\d+\. .*)", result.message)
     if name == "ReadsTasksFirst":
         assert re.search(MASTERS_RACE, "\n".join(told_in_picture), re.DOTALL)
