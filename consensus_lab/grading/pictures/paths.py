@@ -130,6 +130,9 @@ class PathTracer:
         text = self._write(value) if is_small_data(value) else ""
         return text if len(text) <= self.longest_value else ""
 
+    def outcome_of_error(self, kind: type[BaseException]) -> str:
+        return tr("raises {kind}", kind=kind.__name__)
+
     def _read_files(self) -> bool:
         for file in self._files:
             with suppress(OSError, ValueError):
@@ -287,7 +290,7 @@ class _Call:
         ends_loop = isinstance(self.visit.statement.node, ast.For) and issubclass(kind, StopIteration)
         if not ends_loop:
             self.visit.has_raised = True
-            self.visit.outcome = tr("raises {kind}", kind=kind.__name__)
+            self.visit.outcome = self._tracer.outcome_of_error(kind)
 
     def end(self, result: object) -> None:
         visit = self.visit

@@ -10,6 +10,7 @@ from __future__ import annotations
 import ast
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from enum import Enum
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -23,6 +24,7 @@ from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.zookeeper.teaching.exercises.pictures import shortened
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
+from consensus_lab.zookeeper.teaching.exercises.recipes.work import WorkFailed
 
 MOST_LINES = 12
 FEW_LINES = 4
@@ -36,6 +38,10 @@ class _ClientTracer(PathTracer):
     longest_value = 72  # enough for the names of three clients that wait for a lock
     most_lines_traced = 5_000  # A client that polls takes 200 steps before it fails.
     most_calls_traced = 200_000
+
+    def outcome_of_error(self, kind: type[BaseException]) -> str:
+        # A recipe must cope with any error of its callback, so the name of the grader's own would mislead.
+        return tr("raises an error") if kind is WorkFailed else super().outcome_of_error(kind)
 
 
 class _Ran(NamedTuple):
@@ -102,6 +108,8 @@ def _traced(tell: Callable[[object], object], tracer: PathTracer) -> Callable[[o
 
 def _value_text(value: Any) -> str:
     """Write a value as Python does, but with short sequence numbers. A set is sorted."""
+    if isinstance(value, Enum):  # The states of the client's library have names that a lesson may not teach.
+        return ""
     if isinstance(value, set | frozenset) and value:
         return "{" + ", ".join(sorted(map(_value_text, value))) + "}"
     return shortened(repr(value))
