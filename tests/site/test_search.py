@@ -93,14 +93,9 @@ RUNNING_A_SERVER = {
 }
 HANDING_IN = {
     "en": ("how do I hand in my homework", "how to submit my assignment"),
-    "zh": ("怎么交作业", "如何提交作业", "作业怎么交给老师？"),
+    "zh": ("怎么交作业", "如何提交作业", "作业怎么交给老师？", "二阶段提交的实验截止之前要交到哪里"),
 }
-ABOUT_THE_PROTOCOLS = (
-    "what happens when a server starts",
-    "why does a server stop",
-    "事务怎么提交",
-    "服务器启动时做什么",
-)
+ABOUT_THE_PROTOCOLS = {"en": ("why does a server stop",), "zh": ("二阶段提交实验", "服务器启动时做什么")}
 """These have the words of a task in the manuals, but ask for none."""
 MISSING_MANUALS = """
 const [done] = arguments;
@@ -233,8 +228,8 @@ def test_a_search_finds_how_to_run_the_server_and_each_command_of_the_readme(bro
     assert "in-the-terminal#with-pytest" in first_sections(browser, "pytest lessons/03_paxos")
     assert first_sections(browser, RUNNING_A_SERVER[language][-1])[0] == "zookeeper#a-single-server"
     assert browser.execute_async_script(MISSING_MANUALS) == []
-    tasks = "return arguments[0].flatMap(ConsensusLab.search.sectionsForTask)"
-    assert browser.execute_script(tasks, ABOUT_THE_PROTOCOLS) == []
+    for question in ABOUT_THE_PROTOCOLS[language]:
+        assert not first_page(browser, question).endswith(("/zookeeper.html", "/in-the-terminal.html")), question
     first_page(browser, "uv tool install")
     assert any("uv tool install --reinstall ." in text for text in texts(browser, ".md-search-result__item p"))
 

@@ -123,7 +123,8 @@
 
     /** @param {string} text @returns {string[]} */
     manualsFor(text) {
-      return search.tokensOf(text).length > MOST_TOKENS ? [] : search.sectionsForTask(text);
+      if (search.tokensOf(text).length > MOST_TOKENS) return [];
+      return search.sectionsForTask(text, this.course.pages.flatMap(({ terms }) => terms));
     }
 
     /** @param {string} text */
