@@ -188,11 +188,11 @@ def test_a_page_in_another_language_gets_no_file_of_an_old_copy(reader, tmp_path
         reader.keep()
         publish(tmp_path, "two")
         assert reader.open(server, "zh/") == "zh/index two two"
-        reader.state("newer")
+        reader.until("navigator.serviceWorker.getRegistration().then(found => found.waiting !== null)")
+        reader.state("other")
     reader.open(server, "")
-    reader.until(
-        "navigator.serviceWorker.getRegistration().then(found => found.waiting?.postMessage('take over') ?? 1)"
-    )
+    reader.state("newer")
+    reader.click(".new-build button")
     reader.until("document.title === 'index two two'")
     assert reader.fetch("zh/index.html") is None, "an update adds no language"
 

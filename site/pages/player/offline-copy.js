@@ -124,7 +124,7 @@
   // "none", "begun", "kept", "newer" if a later build waits, or "other" if only another language is kept.
   async function state() {
     const found = await registration();
-    if (found?.active && found.waiting && buildOf(found.waiting) !== buildOf(found.active)) return "newer";
+    if (found?.active && found.waiting && buildOf(found.waiting) !== buildOf(found.active)) return hasThisLanguage(buildOf(found.waiting)) ? "newer" : "other";
     if (await listOf(buildOf(found?.active))) return hasThisLanguage(buildOf(found.active)) ? "kept" : "other";
     return (await names()).length ? "begun" : "none";
   }
