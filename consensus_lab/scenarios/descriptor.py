@@ -630,7 +630,7 @@ def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
     `_modified` is only a part of the cache's key, so that a file is read again after it has changed.
     """
     try:
-        table = without_retired_keys(parsed_toml(read_text(file)))
+        table = without_retired_keys(dict(parsed_toml(read_text(file))))
         subject: Protocol = _convert(Protocol, table, path="")
         when = {words: _convert_fields(Protocol, table, f"when.{words}.") for words, table in subject.when.items()}
         typed_tables = [subject.typed, *(overrides.get("typed") for overrides in when.values())]
