@@ -166,7 +166,7 @@ def _has_lost_indentation(lines: list[str], row: int, limit: int) -> bool:
     """Whether the unindented line at `row` seems to belong to the definition above it."""
     rest = "".join(lines[row:limit])
     error = syntax_error_in(rest)
-    if error is None:
+    if error is None or isinstance(error, syntax_trees.NestingError):
         return False
     touches_definition = is_code(lines[row - 1])
     return touches_definition or isinstance(error, IndentationError) or "self." in rest

@@ -33,9 +33,9 @@ def elsewhere(tmp_path, monkeypatch):
 @pytest.mark.parametrize("shape", SHAPES)
 @pytest.mark.parametrize("depth", [DEEPEST, 1_200, 20_000])
 def test_only_the_deep_statement_is_set_aside(shape, depth):
-    remainder = set_aside_broken(f"A = 1\n{SHAPES[shape](depth)}\nB = 2\n")
+    remainder = set_aside_broken(f"class A:\n    pass\n{SHAPES[shape](depth)}\nB = 2\n")
     (flaw,) = remainder.flaws
-    assert (flaw.line, type(flaw.error), remainder.text) == (2, NestingError, "A = 1\n\nB = 2\n")
+    assert (flaw.line, type(flaw.error), remainder.text) == (3, NestingError, "class A:\n    pass\n\nB = 2\n")
 
 
 @pytest.mark.parametrize("shape", SHAPES)
