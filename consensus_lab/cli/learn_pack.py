@@ -122,13 +122,14 @@ def require_a_name(student: str) -> None:
 def pack_course(request: Request, assignment: Assignment | None) -> None:
     """Pack all lessons in the request's source, or else all of the user's own. Raises BadInput."""
     taken = _files_to_take(request)
-    if request.source:
-        books = _settled(request, {}, all_workbooks(request.source, tell, without=taken), taken)
-    else:
-        folders = Folders.of_user()
-        found = {lesson.name: workbook_of(lesson, folders=folders) for lesson in course()}
-        books = _settled(request, found, {}, taken)
-    _pack_all_lessons(books, request.student, request.source, assignment)
+    folders = Folders.of_user()
+    with folders.searching_once():
+        if request.source:
+            books = _settled(request, {}, all_workbooks(request.source, tell, without=taken), taken, folders)
+        else:
+            found = {lesson.name: workbook_of(lesson, folders=folders) for lesson in course()}
+            books = _settled(request, found, {}, taken, folders)
+        _pack_all_lessons(books, request.student, request.source, assignment, folders)
 
 
 def pack_named(request: Request) -> None:
@@ -144,16 +145,17 @@ def pack_named(request: Request) -> None:
     first = next(iter(books.values()))
     # A lesson's name is also that of its usual folder, and leads elsewhere if that folder has no answers.
     leads_elsewhere = source == first.lesson.name and not first.exercise.is_relative_to(source)
+    folders = Folders.of_user()
     if names_a_path(source) and not leads_elsewhere:
-        settled = _settled(request, {}, books, taken)
+        settled = _settled(request, {}, books, taken, folders)
     else:
-        settled = _settled(request, books, {}, taken)
+        settled = _settled(request, books, {}, taken, folders)
     if settled == books:  # Otherwise they would name a file that is not packed.
         for notice in notices:
             tell(notice)
 
     if len(settled) > 1:
-        _pack_all_lessons(settled, request.student, source, assignment=None)
+        _pack_all_lessons(settled, request.student, source, assignment=None, folders=folders)
         return
     (book,) = settled.values()
     if not book.started:
@@ -177,10 +179,13 @@ def _files_to_take(request: Request) -> dict[str, Workbook]:
 
 
 def _settled(
-    request: Request, found: Mapping[str, Workbook], named: Mapping[str, Workbook], taken: Mapping[str, Workbook]
+    request: Request,
+    found: Mapping[str, Workbook],
+    named: Mapping[str, Workbook],
+    taken: Mapping[str, Workbook],
+    folders: Folders,
 ) -> dict[str, Workbook]:
     """The file to pack for each lesson. Only those that we have `found` ourselves can raise a question."""
-    folders = Folders.of_user()
     for name in taken.keys() & found.keys():
         remember_choice(taken[name], folders, [found[name]])
     books = {name: folders.as_chosen(book) for name, book in found.items()} | dict(named) | dict(taken)
@@ -314,10 +319,11 @@ def _pack_one_lesson(book: Workbook, student: str, source: str) -> None:
     print_lines(*warnings, *offer_absent_exercises(book))
 
 
-def _pack_all_lessons(books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None) -> None:
+def _pack_all_lessons(
+    books: Mapping[str, Workbook], student: str, source: str, assignment: Assignment | None, folders: Folders
+) -> None:
     """Pack every lesson that has answers, so that no choice of units can leave any out. Raises BadInput."""
     written = {name: book for name, book in books.items() if book.started and not is_untouched(book)}
-    folders = Folders.of_user()
     if not written:
         print_lines(*left_out_of_course({}, {}, folders))
         raise BadInput(tr("there are no answers to pack. If they are in another folder, name it before your name"))

@@ -91,6 +91,7 @@ class Folders:
         self._nearby: dict[str, Path] = {}  # the files beside the lesson that the user is working on
         self._news: dict[str, str] = {}  # what `open` has done that the user has not been told yet, by lesson
         self._found: dict[Lesson, Workbook | None] | None = None  # only within `searching_once`
+        self._searches: dict[Lesson, Search] = {}  # likewise
 
     @classmethod
     def of_user(cls) -> Folders:
@@ -107,12 +108,13 @@ class Folders:
 
     @contextmanager
     def searching_once(self) -> Iterator[None]:
-        """In this block, which must not create or move any work, `find` searches the disk only once for each lesson."""
+        """In this block, which must not create or move any work, the disk is searched only once for each lesson."""
         self._found = {}
         try:
             yield
         finally:
             self._found = None
+            self._searches.clear()
 
     def find(self, lesson: Lesson) -> Workbook | None:
         """The learner's own work on a lesson: a copy, or a template with answers. None if there is none yet."""
@@ -144,7 +146,10 @@ class Folders:
         return Workbook(book.lesson, relative_to_cwd(choice.taken))
 
     def search(self, lesson: Lesson) -> Search:
-        return Search(lesson, self._usual_places(lesson), self.known)
+        search = self._searches.get(lesson) or Search(lesson, self._usual_places(lesson), self.known)
+        if self._found is not None:
+            self._searches[lesson] = search
+        return search
 
     def files_of_lessons(self) -> list[str]:
         """The absolute paths of the learner's files for the built-in lessons, without the projects."""

@@ -39,7 +39,11 @@ class Rivals:
         further: list[Workbook] = []
         passed = book.passed
         versions = cache(lambda: book.versions)
+        unread = set(search.unread)
         for other in others:
+            listed = folders.known.entries.get(other.exercise.absolute())
+            if other.exercise in unread and listed is not None and _passes_in(listed.results) <= passed:
+                continue  # Among very many files, the list alone has to do.
             ahead_in = _passes_in(folders.known.results_of(other)) - passed
             if ahead_in:  # The very same code may have passed there, as in a copy that was made without its progress.
                 passing_versions = other.progress.get("versions", {}).items()

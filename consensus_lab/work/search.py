@@ -86,7 +86,7 @@ class Search:
         installed = [] if lesson.own else [relative_to_cwd(lesson.folder / FILE)]
         self._installed = self._candidates(installed)
         listed = [file for file, entry in self._entries.items() if entry.lesson == lesson.name]
-        self._listed = self._candidates(map(relative_to_cwd, listed))
+        self._listed = self._candidates(map(relative_to_cwd, filter(os.path.isfile, listed)))
         if not lesson.own:
             # These may be a friend's, and have never been graded here. So they never count, but a pack names them.
             for folder in _lesson_folders_of(self._entries) - set(folders_here):
@@ -253,7 +253,7 @@ def _worth_reading(candidates: Sequence[Candidate]) -> list[Candidate]:
         return list(candidates)
     own = [each for each in candidates if each.entry.is_worked_in]
     others = [each for each in candidates if not each.entry.is_worked_in]
-    kept = set()
+    kept: set[Candidate] = set()
     for group in (own, others):
         latest_first = sorted(group, key=lambda each: each.saved_at, reverse=True)
         best_of_the_rest = sorted(latest_first[FEW:], key=lambda each: each.passes, reverse=True)
