@@ -118,8 +118,7 @@ def grade(
     Raises GraderFailed if the tests could not be run at all, and BadInput for a mistake in the file `tests`.
     """
     _require_pytest()
-    options: dict[str, Any] = {"patience": PATIENCE, "memory": MEMORY} | order_fields
-    plain_orders = orders_for(book.lesson, **options)
+    plain_orders = _with_usual_limits(book.lesson, order_fields)
     # With `own`, the user is trying out the file `tests`, so there is nothing to hide.
     hidden_files = [str(tests.absolute())] if tests and not own else []
     grading = Grading(book, typed="" if own or credit else book.typed, tests=tests, is_copy=credit is not None)
@@ -158,8 +157,7 @@ def grade_stages(
     """Grade these `stages` of a project, or else all, as `grade` does. Up to `workers` of them run at a time."""
     _require_pytest()
     lesson = book.lesson
-    options: dict[str, Any] = {"patience": PATIENCE, "memory": MEMORY} | order_fields
-    plain_orders = orders_for(lesson, **options)
+    plain_orders = _with_usual_limits(lesson, order_fields)
     orders = _with_precautions(plain_orders, book, hidden_files=[], credit=None, strict=strict)
     grading = Grading(book, typed=book.typed)
     chosen = [orders.only] if orders.only else stages
@@ -201,6 +199,12 @@ def _run_stage(control_orders: Orders, children: ChildProcesses) -> Events:
 def _require_pytest() -> None:
     if importlib.util.find_spec("pytest") is None:
         raise GraderFailed(tr("grading needs pytest: {command}", command=command_to_install("pytest>=8.4.2,<10")))
+
+
+def _with_usual_limits(lesson: Lesson, order_fields: dict[str, Any]) -> Orders:
+    """The orders with these fields, which may set other limits of time and memory."""
+    fields: dict[str, Any] = {"patience": PATIENCE, "memory": MEMORY} | order_fields
+    return orders_for(lesson, **fields)
 
 
 def _with_precautions(
