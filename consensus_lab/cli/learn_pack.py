@@ -38,7 +38,7 @@ from consensus_lab.work.ancestry import ancestor_with
 from consensus_lab.work.archives import Allowance, unzip
 from consensus_lab.work.assignments import Assignment, name_of
 from consensus_lab.work.folders import Folders
-from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson, place_of
+from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson, on_lost_work, place_of
 from consensus_lab.work.loading_check import check_by_loading
 from consensus_lab.work.opening import (
     all_workbooks,
@@ -239,7 +239,7 @@ def _ask(book: Workbook, rivals: Rivals, folders: Folders) -> Workbook:
     for number, choice in choices.items():
         click.echo(f"  {number}  {_file_of(choice)}")  # A path stays whole, so that it can be copied.
         print_lines(*indented(_standing_lines(choice, folders), 5))
-    print_lines(*_further_lines(rivals), tr(ONLY_YOUR_OWN))
+    print_lines(*_on_files_not_offered(book, rivals, folders), tr(ONLY_YOUR_OWN))
     question = tr("Which file should be packed? Type a number from 1 to {last}", last=len(choices))
     typed = ""
     try:
@@ -266,7 +266,7 @@ def _refusal(
         for choice in (books[name], *rivals.offered):
             yield f"  {_file_of(choice)}"
             yield from indented([*_standing_lines(choice, folders), request.command_taking(choice)], 4)
-        yield from _further_lines(rivals)
+        yield from _on_files_not_offered(books[name], rivals, folders)
         yield ""
     yield tr(ONE_COMMAND_EACH) if len(questions) > 1 else tr("To choose a file, run the command below it.")
     yield tr(ONLY_YOUR_OWN)
@@ -292,7 +292,9 @@ def _standing_lines(book: Workbook, folders: Folders) -> Iterator[str]:
         yield tr("Some of its code has not been tested as it is now, so its points may differ.")
 
 
-def _further_lines(rivals: Rivals) -> Iterator[str]:
+def _on_files_not_offered(book: Workbook, rivals: Rivals, folders: Folders) -> Iterator[str]:
+    """If the user's real work has been moved, none of the offered files may be the right one."""
+    yield from on_lost_work(book.lesson, results_now(book, folders), folders)
     if rivals.further:
         sentence = "Further such files: {count}, in {folder}. To pack one of them, add --take FILE."
         yield tr(sentence, count=len(rivals.further), folder=place_of([book.exercise for book in rivals.further]))

@@ -13,6 +13,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.work.folders import Folders
+from consensus_lab.work.known_files import Results
 from consensus_lab.work.packs import former_name_of
 from consensus_lab.work.rivals import lost_work, results_now
 
@@ -80,14 +81,19 @@ def _left_out_of(
         book = books.get(lesson.name)
         other_answers += _on_other_answers(lesson, book, folders)
         results = results_now(book, folders, packed[lesson.name]) if book else None
-        sentences = {}
-        for file in lost_work(lesson, results, folders):
-            sentences[file] = tr(REPLACED if os.path.isfile(file) else GONE, file=relative_to_cwd(file))
-        missing += _shortened(sentences)
+        missing += on_lost_work(lesson, results, folders)
     yield from other_answers
     if other_answers:
         yield tr(ONE_FILE)
     yield from missing
+
+
+def on_lost_work(lesson: Lesson, results: Results | None, folders: Folders) -> list[str]:
+    """The sentences on the files that are gone, and whose work a pack with these `results` would lack."""
+    sentences = {}
+    for file in lost_work(lesson, results, folders):
+        sentences[file] = tr(REPLACED if os.path.isfile(file) else GONE, file=relative_to_cwd(file))
+    return _shortened(sentences)
 
 
 def _on_other_answers(lesson: Lesson, book: Workbook | None, folders: Folders) -> Iterator[str]:

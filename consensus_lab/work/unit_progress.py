@@ -82,9 +82,19 @@ def progress_lines(books: Mapping[str, Workbook]) -> Iterator[str]:
         begun = [unit for unit in its_units if any(task in verdicts for task in tasks_of(unit))]
         words |= {name_of(unit): _count_of(unit, verdicts) for unit in begun}
         if not begun:
-            words[name] = tr("only further exercises") if its_units else in_words(book)
+            words[name] = tr("only further exercises") if its_units else _count_of_lesson(book)
     for name, count in words.items():
         yield tr("{name}: {title}", name=name, title=count)
+
+
+def _count_of_lesson(book: Workbook) -> str:
+    """One file answers all stages of a project, so it may earn points in those that its author has never run."""
+    words = in_words(book)
+    if not book.lesson.is_project:
+        return words
+    verdicts = book.verdicts
+    untested = [stage for stage in book.lesson.required if verdicts[stage.name] == "untested"]
+    return tr("{count} ({untested} not tested)", count=words, untested=len(untested)) if untested else words
 
 
 def _count_of(unit: Unit, verdicts: Mapping[Task, str]) -> str:

@@ -256,6 +256,29 @@ def test_a_graded_class_raises_one_short_question_and_few_of_its_files_are_read(
     assert 0 < len(files_read.intersection(files)) <= 2 * search.FEW
 
 
+@pytest.mark.parametrize("has_terminal", [False, True])
+def test_the_question_names_work_that_is_gone_before_it_offers_a_friends_file(
+    has_terminal,
+    mine,
+    other,
+    home,
+    monkeypatch,  # noqa: F811
+):
+    monkeypatch.setattr(learn_pack, "is_terminal", lambda stream: has_terminal)
+    moved = own(passing(home / "desktop", SEND, WAIT, BOOK))
+    shutil.move(home / "desktop", home / "unknown")
+    result = pack(typing="")
+    assert not PACK.exists()
+    assert f"{moved.exercise} is no longer there" in result.output
+
+
+def test_a_pack_says_how_many_stages_of_a_project_are_untested():
+    book = start(open_workbook("21").lesson, Path("21_log"))
+    book.write(book.text + "ANSWER = 1\n")
+    book.remember(passed=["NoFaults"], versions=book.versions, failed={"Leader": book.versions["Leader"]})
+    assert "21_log: 1 of 7 stages have passed (5 not tested)" in pack().output
+
+
 def test_a_class_that_is_gone_takes_a_few_lines_and_hides_no_own_file(mine, home):  # noqa: F811
     graded_class(home / "class", 60, Preferences.of_user())
     lost = own(passing(home / "class" / "mine", WAIT))
