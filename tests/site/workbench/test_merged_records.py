@@ -10,6 +10,7 @@ from consensus_lab.site.sources import SOURCES
 from consensus_lab.steps.methods import with_method
 from tests.conftest import REPO
 from tests.site.workbench.student import PING, SHIPPED
+from tests.site.workbench.test_stored_work import NO_PYTHON, before_each_page
 
 pytestmark = pytest.mark.long
 
@@ -178,20 +179,35 @@ def keys_in(literal):
     return re.findall(r"(?:^|,) *(\w+) *(?=[:,]|$)", flat)
 
 
-def test_an_import_keeps_what_either_side_has_in_every_field(student, first_seed, amount, tmp_path):
+def visit_ping(student):
+    """Return the lesson's edition."""
     student.visit()
-    edition = student.browser.execute_script("return ConsensusLab.lesson.bench.lesson.edition")
-    for seed in range(first_seed, first_seed + amount(30, soak=400)):
+    return student.browser.execute_script("return ConsensusLab.lesson.bench.lesson.edition")
+
+
+def test_an_import_keeps_what_either_side_has_in_every_field(student, first_seed, amount):
+    """At most one side has written code here, so there is no need to start Python."""
+    with before_each_page(student.browser, NO_PYTHON):
+        edition = visit_ping(student)
+    for seed in range(first_seed, first_seed + amount(24, soak=400)):
         rng = Random(seed)
-        have_both_written = seed % 10 == 0  # Only then is Python asked, which takes most of the time.
-        ours = random_record(rng, edition, has_written=have_both_written or seed % 3 == 0)
-        theirs = random_record(rng, edition, has_written=have_both_written or seed % 3 == 1)
+        ours = random_record(rng, edition, has_written=seed % 3 == 0)
+        theirs = random_record(rng, edition, has_written=seed % 3 == 1)
         assert_import_keeps_both(student, PING.name, ours, theirs)
 
     for lesson, released in released_records():
         glance = {"count-the-votes": {"part": "story"}, "in-doubt": {"moves": ["commit"]}}
         looked_at = released | {"marks": {}, "hints": {}, "earlier": [], "writes": {}, "steps": glance}
         assert_import_keeps_both(student, lesson, looked_at, released)
+
+
+@pytest.mark.soak_only(ci_runs="test_an_import_keeps_what_either_side_has_in_every_field")
+def test_all_fields_are_also_kept_if_both_sides_have_code(student, first_seed, tmp_path):
+    edition = visit_ping(student)
+    for seed in range(first_seed, first_seed + 20):
+        rng = Random(seed)
+        ours, theirs = (random_record(rng, edition, has_written=True) for _ in range(2))
+        assert_import_keeps_both(student, PING.name, ours, theirs)
 
     # "Open" replaces the code on purpose, but nothing else.
     ours = random_record(rng, edition, has_written=True) | {"hints": dict.fromkeys(EXERCISES, 2)}
