@@ -1,6 +1,7 @@
 """Fits the details and the picture of a failure into the rows that are left on a screen.
 
-The lines of the student's code explain most, so everything else gives way to them.
+The lines of the student's code explain most, so nearly everything else gives way to them. They always keep their order,
+and never stand without what it takes to read them right: the caveat on a guess, or a write that came between them.
 """
 
 from __future__ import annotations
@@ -24,8 +25,6 @@ from consensus_lab.presentation.comparison import CodePath, PathLine, Section, a
 
 ROWS_FOR_A_RUN = 6
 LEAST_LINES = 4
-LINES_BESIDE_A_REASON = 6
-"""Down to so many lines, a project's code gives way to the reason for which its step is suspected."""
 LINES_WITH_VALUES = 2
 """So many of the most important lines keep their remarks for longest."""
 
@@ -39,7 +38,7 @@ def whole_failure(result: Result, width: int) -> list[str]:
 
 
 def fitted_failure(result: Result, width: int, height: int) -> list[str]:
-    """The rows to show below a failure's headline. Only the lines that ran may make them more than `height`."""
+    """The rows to show below a failure's headline. Only the lines and their context may exceed `height`."""
     picture = result.picture
     details = details_beside(result.shown.beside_board(), picture)
     if picture is not None and picture.sections:
@@ -53,15 +52,17 @@ def fitted_failure(result: Result, width: int, height: int) -> list[str]:
         rows = [*detail_rows, *panels, *parts.path]
         if len(rows) <= height:
             return rows
-    path_rows = _fitted_path(picture.path, width, height)
-    if not path_rows:
+    if not picture.path.lines:
         return _fitted_details(details, width, height)
-    room = height - len(path_rows)
+    race = [f"  {action.text}" for action in picture.yours.actions if action.is_in_race]
+    race_rows = rows_of(list(indented(race)), width)
+    path_rows = _fitted_path(picture.path, width, height - len(race_rows))
+    room = height - len(race_rows) - len(path_rows)
     if picture.is_whole_run:  # The end of a recipe's run says most, so its beginning alone is not worth showing.
-        if room >= ROWS_FOR_A_RUN:
+        if room >= ROWS_FOR_A_RUN and not race:
             return [*_fitted_details(details, width, room), *path_rows]
         details = result.shown.beside_board()._replace(setting="", account=()).details
-    return [*_first_details(details, width, room), *path_rows]
+    return [*_first_details(details, width, room), *race_rows, *path_rows]
 
 
 def _first_details(details: list[str], width: int, height: int) -> list[str]:
@@ -86,11 +87,6 @@ def _fitted_details(details: list[str], width: int, height: int) -> list[str]:
 def _fitted_lines(lines: Sequence[PathLine], draw: Draw, height: int, least_lines: int) -> list[str]:
     """Draw the first form of these lines that fits, or else the lowest. A remark gives way only if that saves a row."""
     rows = draw(tuple(lines))
-    if len(rows) > height and any(line.rank for line in lines):
-        grouped_rows = draw(tuple(_by_function(lines)))
-        if len(grouped_rows) < len(rows):
-            lines = _by_function(lines)
-            rows = grouped_rows
     shown = dict(enumerate(lines))
     for place, simpler in _simplifications(lines, least_lines):
         if len(rows) <= height:
@@ -103,12 +99,6 @@ def _fitted_lines(lines: Sequence[PathLine], draw: Draw, height: int, least_line
             shown = candidate
             rows = candidate_rows
     return rows
-
-
-def _by_function(lines: Sequence[PathLine]) -> list[PathLine]:
-    """Put the lines of each function together, as they are in the file, so that it needs only one caption."""
-    functions = [line.function for line in lines]
-    return sorted(lines, key=lambda line: (functions.index(line.function), line.number))
 
 
 def _simplifications(lines: Sequence[PathLine], least_lines: int) -> Iterator[tuple[int, PathLine | None]]:
@@ -155,17 +145,16 @@ def _fitted_report(sections: Sequence[Section], details: list[str], width: int, 
         position = sections.index(with_lines)
         before = sections[:position]
         after = sections[position + 1 :]
-        reserved = sum(len(_blocks_of(section, width)[0]) for section in before)
         further_rows = []
         if after and after[0].lines:  # These few lines have made the message of that step.
             further_rows = _beginning_of(after[:1], width, height // 2)
             after = after[1:]
-        code_rows = _fitted_section(with_lines, width, height - len(further_rows), reserved)
-        if len(code_rows) + len(further_rows) <= height:
+        code_rows = _fitted_section(with_lines, before, width, height - len(further_rows))
+        if len(_headings_of(before, width)) + len(code_rows) + len(further_rows) <= height:
             code_rows += further_rows
 
     room = height - len(code_rows)
-    leading_rows = _beginning_of(before, width, room)
+    leading_rows = _beginning_of(before, width, room) or _headings_of(before, width)
     room -= len(leading_rows)
     detail_rows = _fitted_details(details, width, room if with_lines else room // 2)
     room -= len(detail_rows)
@@ -176,17 +165,22 @@ def _fitted_report(sections: Sequence[Section], details: list[str], width: int, 
     return [*detail_rows, *leading_rows, *code_rows, *later_rows]
 
 
-def _fitted_section(section: Section, width: int, height: int, reserved: int) -> list[str]:
-    """The rows of a section with code. It leaves the `reserved` rows free, unless that would cost too many lines."""
+def _fitted_section(section: Section, before: Sequence[Section], width: int, height: int) -> list[str]:
+    """The rows of a section with code. They leave room for the reasons `before` it, or at least for their headings."""
 
     def draw(lines: tuple[PathLine, ...]) -> list[str]:
         heading = section.heading if len(lines) == len(section.lines) else abridged_heading(section.heading)
         return list(chain(*_blocks_of(section._replace(heading=heading, lines=lines), width)))
 
-    rows = _fitted_lines(section.lines, draw, height - reserved, LINES_BESIDE_A_REASON)
-    if len(rows) <= height - reserved:
+    room = height - sum(len(_blocks_of(earlier, width)[0]) for earlier in before)
+    rows = _fitted_lines(section.lines, draw, room, LEAST_LINES)
+    if len(rows) <= room:
         return rows
-    return _fitted_lines(section.lines, draw, height, LEAST_LINES)
+    return _fitted_lines(section.lines, draw, height - len(_headings_of(before, width)), LINES_WITH_VALUES)
+
+
+def _headings_of(sections: Sequence[Section], width: int) -> list[str]:
+    return _beginning_of([Section(section.heading) for section in sections], width, sys.maxsize)
 
 
 def _beginning_of(sections: Sequence[Section], width: int, height: int) -> list[str]:

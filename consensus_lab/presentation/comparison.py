@@ -38,6 +38,7 @@ class Action(NamedTuple):
     peer: str = ""  # the sender or the receivers of a message
     speech: str = ""  # what the message means in plain words
     is_marked: bool = False  # it is wrong or required; in the first panel, it is what makes the case special
+    is_in_race: bool = False  # it is one of two writes of which the later ignores the earlier
 
 
 class Panel(NamedTuple):
@@ -220,7 +221,9 @@ class Comparison(NamedTuple):
 
         return self.without_path()._replace(
             before=abridged(self.before, (action for action in self.before.actions if action.kind != "note")),
-            yours=abridged(self.yours, (action for action in self.yours.actions if action.is_marked)),
+            yours=abridged(
+                self.yours, (action for action in self.yours.actions if action.is_marked or action.is_in_race)
+            ),
             required=abridged(self.required, (action for action in self.required.actions if action.is_marked)),
         )
 
@@ -308,7 +311,7 @@ def _read_chip(data: Any) -> Chip:
 
 
 def _read_action(data: Any) -> Action:
-    kind, text, peer, speech, is_marked = data
+    kind, text, peer, speech, is_marked, *is_in_race = data  # A stored picture may lack the last.
     if kind not in get_args(ActionKind):
         raise ValueError("an action is of an unknown kind")
-    return Action(kind, str(text), str(peer), str(speech), bool(is_marked))
+    return Action(kind, str(text), str(peer), str(speech), bool(is_marked), any(is_in_race))

@@ -1,5 +1,6 @@
 """However low the window is, a failure keeps the lines of the student's code."""
 
+import re
 from dataclasses import replace
 
 import click
@@ -36,7 +37,8 @@ def test_every_line_that_ran_stays_with_its_number(picture):
     for height in range(45):
         rows = fitted_failure(failed_with(picture), WIDTH, height)
         assert all(f"{line.number}  {line.code}" in text_of(rows) for line in LINES), height
-        assert len(rows) <= max(height, len(LINES) + 2), height  # They have a heading, and their function's name.
+        headings = 3 if picture.sections else 2  # their own, their function's name, and that of a project's guess
+        assert len(rows) <= max(height, len(LINES) + headings), height
 
 
 @pytest.mark.parametrize("picture", [OF_A_LESSON, OF_A_PROJECT], ids=["a lesson", "a project"])
@@ -70,3 +72,24 @@ def test_a_picture_has_no_sign_that_a_code_page_would_turn_into_a_question_mark(
     text = text_of(whole_failure(failed_with(OF_A_LESSON), WIDTH))
     assert {"▶", "╌", "“"} <= set(text)
     assert "?" not in with_plainer_signs(text, code_page)
+
+
+def test_the_lines_keep_the_order_in_which_they_ran():
+    places = [("work()", 9), ("wait()", 4), ("wait()", 6), ("wait()", 3), ("wait()", 5), ("work()", 10)]
+    lines = [PathLine(function, number, f"turn_{turn}", rank=turn) for turn, (function, number) in enumerate(places)]
+    result = failed_with(OF_A_LESSON._replace(path=CodePath("The lines that ran", tuple(lines))))
+    for height in range(20):
+        turns = re.findall(r"turn_\d", text_of(fitted_failure(result, WIDTH, height)))
+        assert len(turns) >= 4, height
+        assert turns == sorted(turns), height
+
+
+def test_the_lines_of_a_guess_never_stand_without_its_caveat():
+    lines = tuple(line._replace(function=f"helper_{rank}()", rank=rank) for rank, line in enumerate(LINES))
+    result = failed_with(Comparison.of_project([GUESS, Section("The lines that ran", lines=lines), RUN]))
+    for height in range(30):
+        rows = fitted_failure(result, WIDTH, height)
+        assert GUESS.heading in text_of(rows), height
+        assert lines[0].code in text_of(rows), height
+        assert len(rows) <= max(height, 6), height
+        assert height < 11 or "s1 decides too early." in text_of(rows), height

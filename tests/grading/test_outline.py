@@ -3,6 +3,7 @@
 import runpy
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import click
 import pytest
@@ -62,3 +63,16 @@ def test_the_line_that_sets_a_blamed_field_is_never_cut(visits, height):
 def test_a_condition_that_ends_a_rule_keeps_the_lines_that_feed_it(visits):
     screen = on_screen(visits, Focus(obstacle=last_obstacle(visits)), height=8)
     assert all(code in screen for code in ("have = [index", "if self.is_enough(have):", "return len(have) > 1"))
+
+
+def test_a_message_that_overtakes_its_record_keeps_the_lines_that_send_and_save(tmp_path):
+    checks = "".join(f"    if n + {number} > 0: pass\n" for number in range(12))
+    file = tmp_path / "exercise.py"
+    rule = f"def accept(n, ctx):\n{checks}    ctx.reply(n)\n    save(n, ctx)\n"
+    file.write_text(f"{rule}def save(n, ctx):\n    ctx.force(n)\n", "utf-8")
+    accept = runpy.run_path(str(file))["accept"]
+    tracer = PathTracer([file], repr)
+    with tracer.tracing():
+        accept(1, SimpleNamespace(reply=id, force=id))
+    screen = on_screen(tracer.visits, Focus(is_about_haste=True), height=9)
+    assert screen.index("The reason.") < screen.index("ctx.reply(n)") < screen.index("save(n, ctx)")

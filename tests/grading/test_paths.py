@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.pictures.paths import MOST_LINES, PathTracer
+from consensus_lab.grading.pictures.values import Reader
 from consensus_lab.presentation.comparison import CodePath
 
 LIBRARY = """
@@ -166,6 +167,30 @@ def test_a_long_path_keeps_its_decisions_and_says_that_it_is_abridged(student):
     assert len(path.lines) == MOST_LINES
     assert path.lines[-1].code == "if n:"
     assert path.heading == "Your lines (only some of them)"
+
+
+def test_a_long_path_does_not_stop_before_its_last_line(student):
+    student.write("if server:\n    n = 0\n" * 10 + "server.term_at(n)")
+    assert student.call().lines[-1].code == "server.term_at(n)"
+
+
+def test_a_long_path_keeps_the_line_in_which_the_library_changes_a_blamed_field(student):
+    decisions = "if self:\n    pass\n" * 10
+    student.write(f"{decisions}setattr(self, 'committed', 1)\n{decisions}", "self")
+    tracer = PathTracer([student.file], repr, blamed_fields=["committed"])
+    student.server.committed = 0
+    with tracer.tracing():
+        student.rule(None, student.server)
+    assert "setattr(self, 'committed', 1)" in [line.code for line in tracer.path("Your lines").lines]
+
+
+@pytest.mark.parametrize(
+    ("value", "text"), [({}, "{}"), ({1: 2}, "{1: 2}"), (set(), "set()"), ({1}, "{1}"), ([], "[]")]
+)
+def test_a_dict_or_a_set_is_not_written_as_a_list(student, value, text):
+    student.write("copy = reports", "reports")
+    (line,) = student.call(Reader(taught=(), used=()).known_text, reports=value).lines
+    assert line.values == f"reports = {text}"
 
 
 def test_tracing_ends_in_a_long_loop(student):

@@ -23,6 +23,7 @@ SLIPS = {
     "blind retry": ("12", "SturdyLock", "except ConnectionLoss:", "except ConnectionLoss:\n                continue"),
     "barrier": ("14", "MeetingPoint", ">= self.clients", "> self.clients"),
     "balancer": ("11", "FairBalancer", "name = min(", "name = max("),
+    "lost update": ("11", "FairBalancer", "str(load + 1).encode(), version", "str(load + 1).encode()"),
     "stale read": ("11", "CarefulReader", "again(self.zk.sync,", "again(self.zk.exists,"),
     "count": ("24", "OneWorker", "int(count) + 1", "int(count) + 2"),
 }
@@ -45,7 +46,7 @@ def test_a_small_screen_has_the_faulty_line_and_only_the_students_code(slip, tmp
     rows = fitted_failure(result, 80, ROWS)
     assert len(rows) <= ROWS
     faulty_code = SLIPS[slip][-1].splitlines()[-1].strip()
-    assert faulty_code in click.unstyle("\n".join(rows))
+    assert faulty_code in screen_of(failure)
 
     source = (tmp_path / "exercise.py").read_text("utf-8").splitlines()
     for line in lines_of(failure):
@@ -56,6 +57,25 @@ def test_a_waiting_client_shows_the_answer_that_it_got_and_where_it_waits(tmp_pa
     *_, asks, waits = lines_of(failure_of("waits for nothing", tmp_path))
     assert asks.outcome == "gets None; condition false"
     assert (waits.function, waits.code, waits.outcome) == ("c1's wait_until_gone()", "await gone", "still waiting here")
+
+
+def screen_of(failure: Failure) -> str:
+    result = replace(FAILED, parts=failure.error.failure, picture=failure.picture)
+    return " ".join(click.unstyle(" ".join(fitted_failure(result, 80, ROWS))).split())
+
+
+def test_a_condition_is_also_shown_for_the_later_client_that_could_have_ended_the_wait(tmp_path):
+    screen = screen_of(failure_of("barrier", tmp_path))
+    of_the_waiting_client, _, of_the_later_client = screen.partition("in c2's enter()")
+    assert "still waiting here" in of_the_waiting_client
+    assert "gets ['c2.1', 'c1.1']; condition false, with self.clients = 2" in of_the_later_client
+
+
+def test_lines_that_overwrite_another_clients_write_never_stand_without_it(tmp_path):
+    failure = failure_of("lost update", tmp_path)
+    assert "set the load of b to the value that it already had" in failure.error.failure.headline
+    screen = screen_of(failure)
+    assert screen.index("another client (c2) writes: /loads/b") < screen.index("none of these writes checks a version")
 
 
 def test_a_retry_keeps_the_attempt_that_failed(tmp_path):

@@ -77,7 +77,8 @@ def picture_of_case(
     used = [name for kind in failed.kind.__mro__ for rule in rules for name in names_in_code(vars(kind).get(rule))]
     reader = Reader(taught, used)
     index = Recording(failed, rules, reader).decisive_index()
-    tracer = PathTracer(files, reader.known_text)
+    blamed_fields = [re.split(r"[.\[]", demand.detail)[0] for demand in failed.demands if demand.kind == "has"]
+    tracer = PathTracer(files, reader.known_text, blamed_fields)
     recording = Recording(failed, rules, reader, focus=index, tracer=tracer)
     is_same_failure = recording.error is not None and recording.trial.reason == failed.reason
     if index is None or not is_same_failure:
@@ -90,7 +91,7 @@ def picture_of_case(
         return picture._replace(path=tracer.path(tr("The lines of your code that ran")))
 
     # Only the library's code has run in the failing step, so we show the step in which the student's code last ran.
-    earlier_tracer = PathTracer(files, reader.known_text)
+    earlier_tracer = PathTracer(files, reader.known_text, blamed_fields)
     Recording(failed, rules, reader, focus=earlier_own_steps[-1], tracer=earlier_tracer)
     heading = tr("None of your code ran in this step. These lines ran in an earlier one")
     return picture._replace(path=earlier_tracer.path(heading))

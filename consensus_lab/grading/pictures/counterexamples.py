@@ -110,6 +110,7 @@ class _RunPicture:
             blamed_fields=fields_named_in(suspect.reason, fields),
             changed_fields=self._run.changed_fields(number),
             obstacle=last_obstacle(self._tracer.visits) if is_dead_end else None,
+            is_about_haste=suspect.is_about_haste,
         )
 
     def _exception(self, pick: Pick) -> tuple[list[Section], set[int]]:

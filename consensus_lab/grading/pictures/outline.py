@@ -20,6 +20,7 @@ MOST_LINES = 10
 # The distance of a line is the first of these that describes it.
 RAISES = -20.0
 CHANGES_BLAMED_FIELD = -10.0
+SENDS_OR_SAVES_IN_HASTE = -8.0
 BLOCKS_THE_WAY = -5.0
 CALCULATES = 1.0
 CHANGES_FIELD = 1.3
@@ -32,6 +33,8 @@ FOR_ANOTHER_PROJECT = 4.0  # such as the log below a store, which has its own te
 FOR_FEEDING = 0.1
 
 CALCULATIONS = (ast.Compare, ast.BoolOp, ast.BinOp, ast.IfExp, ast.Slice, ast.comprehension)
+SENDS = re.compile(r"\.(send|reply|broadcast)\(")
+SAVES = re.compile(r"\.force\(|\bctx\.append\(")
 COUNTS = re.compile(r"\b(len|sum)\(")
 OF_THE_SERVERS = re.compile(r"majority|quorum|servers|peers|others", re.IGNORECASE)
 
@@ -42,6 +45,7 @@ class Focus(NamedTuple):
     blamed_fields: Collection[str] = ()
     changed_fields: Collection[str] = ()
     obstacle: Visit | None = None  # the condition that has kept the rule from going on
+    is_about_haste: bool = False  # whether a message has left before a record was on disk
 
 
 def outline(visits: Sequence[Visit], heading: str, focus: Focus) -> CodePath:
@@ -51,6 +55,9 @@ def outline(visits: Sequence[Visit], heading: str, focus: Focus) -> CodePath:
         calculations = filter(calculates, feeders_of(condition, visits))
         for feeder in (*calculations, *_writers_for(condition, visits)):
             distances[feeder] = min(distances[feeder], distances[condition] + FOR_FEEDING)
+    if focus.is_about_haste:
+        for visit in _sending_and_saving(visits):
+            distances[visit] = SENDS_OR_SAVES_IN_HASTE + FOR_EACH_CALL * visit.depth
 
     distinct: dict[PathLine, Visit] = {}
     latest_first = visits[::-1]
@@ -77,6 +84,19 @@ def lines_that_make(class_name: str, visits: Sequence[Visit]) -> tuple[PathLine,
     feeders = feeders_of(makers[0], visits)
     calculations = [visit for visit in visits[: visits.index(makers[0])] if visit in feeders and calculates(visit)]
     return tuple(visit.line()._replace(values="") for visit in (*calculations[-1:], *makers))
+
+
+def _sending_and_saving(visits: Sequence[Visit]) -> set[Visit]:
+    """The first line that sends and the last that saves, with the calls that lead to only one of them."""
+    sending = next((visit for visit in visits if SENDS.search(visit.statement.code)), None)
+    saving = next((visit for visit in reversed(visits) if SAVES.search(visit.statement.code)), None)
+    return set(_with_callers(sending)) ^ set(_with_callers(saving))
+
+
+def _with_callers(visit: Visit | None) -> Iterator[Visit]:
+    while visit is not None:
+        yield visit
+        visit = visit.caller
 
 
 def _distance(visit: Visit, visits: Sequence[Visit], focus: Focus) -> float:

@@ -14,7 +14,7 @@ import dis
 import inspect
 import os
 import sys
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -31,6 +31,7 @@ from consensus_lab.scenarios.user_files import python_text
 
 MOST_LINES = 8
 MOST_VALUES = 6
+SAY_NOTHING = (ast.Pass, ast.Break, ast.Continue)
 YIELDS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
 
 Handler = Callable[[FrameType, str, Any], Any]
@@ -51,6 +52,7 @@ class Visit:
     outcome: str = ""
     is_true: bool | None = None  # of a condition whose outcome is known
     has_raised: bool = False
+    changes_blamed_field: bool = False  # itself, or through a function that it calls
     is_told_by_caller: bool = False  # it returns a value that the calling line shows, too
     is_waiting: bool = False  # whether it is suspended in an `await`
     answer: str = ""  # the result of its only `await`
@@ -77,6 +79,7 @@ class PathTracer:
     """Records the path through the student's `files`, of which the exercise is the first.
 
     `write` gives the text of a value, or an empty one if the value is not to be shown.
+    The `blamed_fields` of ``self`` are those that the failed check is about.
     """
 
     longest_value = 48
@@ -84,7 +87,8 @@ class PathTracer:
     most_lines_traced = 1_000
     most_calls_traced = 50_000
 
-    def __init__(self, files: Sequence[Path], write: Callable[[Any], str]) -> None:
+    def __init__(self, files: Sequence[Path], write: Callable[[Any], str], blamed_fields: Iterable[str] = ()) -> None:
+        self.blamed_fields = [ast.Attribute(ast.Name("self"), name) for name in blamed_fields]
         self.visits: list[Visit] = []  # of a loop, only its last round
         self.history: list[Visit] = []  # with all rounds
         self.calls: list[_Call] = []  # the student's functions that are running
@@ -112,13 +116,23 @@ class PathTracer:
             sys.settrace(None)
 
     def path(self, heading: str) -> CodePath:
-        """The recorded path. Of a long one, the decisions are kept, and first those of the outermost function."""
+        """The recorded path. Of a long one, only the most important lines are kept."""
         if not self.is_complete or not self.visits:
             return CodePath()
-        kept = sorted(self.visits, key=lambda visit: (not visit.decides, visit.depth))[:MOST_LINES]
+        kept = self._by_importance()[:MOST_LINES]
         if len(kept) < len(self.visits):
             heading = abridged_heading(heading)
         return CodePath(heading, tuple(visit.line() for visit in self.visits if visit in kept))
+
+    def _by_importance(self) -> list[Visit]:
+        """The lines that change a blamed field, the rule's last line, the decisions, and then the latest lines."""
+        outer_first = sorted(self.visits, key=lambda visit: visit.depth)
+        backwards = self.visits[::-1]
+        latest_first = sorted(backwards, key=lambda visit: visit.depth)
+        telling = [visit for visit in latest_first if not isinstance(visit.statement.node, SAY_NOTHING)]
+        blamed = [visit for visit in telling if visit.changes_blamed_field]
+        decisions = [visit for visit in outer_first if visit.decides]
+        return list(dict.fromkeys([*blamed, *telling[:1], *decisions, *telling, *latest_first]))
 
     def forget(self) -> None:
         """Begin a new path. The limits on tracing hold for all paths together."""
@@ -261,6 +275,7 @@ class _Call:
         self._caller = tracer.calls[-1].visit if tracer.calls else None
         self._latest_rounds: dict[Statement, Visit] = {}  # by loop
         self._looked_up: dict[ast.expr, str] = {}  # the values when the running statement began
+        self._blamed_values: dict[ast.expr, str] = {}  # those of the blamed fields at that time
 
     def go_to(self, number: int) -> None:
         statement = self._source.statements.get(number)
@@ -270,6 +285,7 @@ class _Call:
         if statement is not None:
             parts = [part for expression in statement.inputs for part in parts_of(expression)]
             self._looked_up = self._texts(parts)
+            self._blamed_values = self._texts(self._tracer.blamed_fields)
             self.visit = Visit(statement, self._function, len(self._tracer.calls), parts, dict(self._looked_up))
             self.visit.caller = self._caller
             self.visit.is_in_exercise = self._is_in_exercise
@@ -312,6 +328,8 @@ class _Call:
         """End the running statement. The next line tells whether a branch has entered its body."""
         visit = self.visit
         self.visit = None
+        if visit is not None:
+            visit.changes_blamed_field = self._texts(self._tracer.blamed_fields) != self._blamed_values
         if visit is None or visit.outcome or visit.statement.body is None:
             return
         # If the condition itself has changed a value, we cannot tell whether it has used the old or the new one.

@@ -204,6 +204,10 @@ class Reader:
             return cut(text_of_value(value) or short(value))
         if is_collection(value):
             items = ", ".join(chip.text for chip in self.chips(value)) if value else ""
+            if isinstance(value, Set) and not value:
+                return "set()"
+            if isinstance(value, Mapping | Set):
+                return cut("{" + items + "}")
             return cut(f"({items})" if isinstance(value, tuple) and len(value) > 1 else f"[{items}]")
         # Any other object is told apart by the attributes that the rule uses, or else by its first one.
         own_names = [*getattr(value, "__dict__", ()), *getattr(value, "__slots__", ())]

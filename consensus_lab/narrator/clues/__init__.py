@@ -30,6 +30,7 @@ class Suspect(NamedTuple):
     other: int = 0  # the number of a second step that the reason names, unless that step is a fault
     is_symptom: bool = False  # whether the reason only shows where the harm appears, and seldom where the bug is
     is_vague: bool = False  # whether the reason says no more than that the run goes on without progress
+    is_about_haste: bool = False  # whether the reason says that a message has left before a record was on disk
 
     @property
     def heading(self) -> str:

@@ -82,7 +82,7 @@ def _blame_for_records(run: Origins, crash_step: int, crash: Crash, lost: Sequen
         replies_as_it_writes = first_lost_step in early_sends and _only_replies(run.step(first_lost_step))
         culprit = first_lost_step if replies_as_it_writes else max(early_sends)
         reason = "Its message is sent before {record} is on disk, and the crash in step {step} loses that record."
-        yield Suspect(culprit, tr(reason, **placeholders))
+        yield Suspect(culprit, tr(reason, **placeholders), is_about_haste=True)
     elif crash.kept and first_lost_step:
         # The crash has saved some records. Blame a step that forced both the last saved one and the first lost one.
         last_kept_step = writing_steps[len(lost)]  # it wrote the newest record that has survived

@@ -21,11 +21,16 @@ from consensus_lab.sim import Deliver, Submit, World
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall
-from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import brief, lines_of, with_version_remark
+from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import (
+    brief,
+    ignores_the_version,
+    lines_of,
+    with_version_remark,
+)
 from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.live_server import ServerView, Znode
-from consensus_lab.zookeeper.teaching.simulation.messages import Call, Ended
+from consensus_lab.zookeeper.teaching.simulation.messages import Call, Ended, Multi, SetData
 from consensus_lab.zookeeper.teaching.simulation.recipe_errors import RecipeMistake
 
 LEADING_ZEROS = re.compile(r"0{7}(?=\d{3})")
@@ -138,7 +143,7 @@ def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator
     call = game.checked_call
     marked = None
     if game.check == "change":
-        marked = next((line for line in reversed(lines) if _changes_the_tree(finding, line)), None)
+        marked = next((line for line in reversed(lines) if _changed_paths(finding, line)), None)
     elif blamed_writes := _blamed_writes(game, finding, lines):
         marked = blamed_writes[-1]
     elif game.check == "end" and call and not call.notes:
@@ -148,10 +153,11 @@ def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator
         needed += [marked, *_last_reads(finding, lines[: lines.index(marked)], _client_of(finding, marked))]
     elif call:
         needed += _last_reads(finding, lines, call.client)
-    kept = _most_telling(lines, MOST_LINES, needed)
+    race = _race(finding, lines, call.client) if call else []
+    kept = _most_telling(lines, MOST_LINES, [*needed, *race])
     yield from _note_on_others(lines, kept)
     for line in kept:
-        yield Action("does", line.text, is_marked=line is marked)
+        yield Action("does", line.text, is_marked=line is marked, is_in_race=line in race)
 
     if game.check == "waiting" and call and not call.notes:
         waiting = tr("nothing more happens, and {client} is still waiting", client=call.client)
@@ -162,6 +168,20 @@ def _happenings(game: Game, finding: Finding, lines: Sequence[Line]) -> Iterator
         yield point_of_failure()
 
 
+def _race(finding: Finding, lines: Sequence[Line], client: str) -> list[Line]:
+    """Another client's write, and the later one with which this client overwrites that node without a version check."""
+    for line in reversed(lines):
+        request = content_of(finding.steps[line.place].choice)
+        if _client_of(finding, line) != client or not ignores_the_version(request):
+            continue
+        parts = request.writes if isinstance(request, Multi) else [request]
+        paths = {part.path for part in parts if isinstance(part, SetData)}
+        for earlier in reversed(lines[: lines.index(line)]):
+            if _client_of(finding, earlier) != client and paths & _changed_paths(finding, earlier):
+                return [earlier, line]
+    return []
+
+
 def _blamed_writes(game: Game, finding: Finding, lines: Sequence[Line]) -> list[Line]:
     """The lines in which the checked client makes a write of a kind that the failed check blames."""
     patterns = [demand.what for demand in _demands_of(game) if demand.mode == "blames"]
@@ -170,7 +190,7 @@ def _blamed_writes(game: Game, finding: Finding, lines: Sequence[Line]) -> list[
     for line in lines:
         request = content_of(finding.steps[line.place].choice)
         is_of_that_kind = any(matches(pattern, request) for pattern in patterns)
-        if is_of_that_kind and _client_of(finding, line) == client and _changes_the_tree(finding, line):
+        if is_of_that_kind and _client_of(finding, line) == client and _changed_paths(finding, line):
             blamed.append(line)
     return blamed
 
@@ -193,9 +213,10 @@ def _missing_write(demand: Demand, worlds: Sequence[World]) -> str:
     return ""
 
 
-def _changes_the_tree(finding: Finding, line: Line) -> bool:
+def _changed_paths(finding: Finding, line: Line) -> set[str]:
     before = finding.steps[line.place - 1].world if line.place else World.of(finding.cast)
-    return server_of(before).nodes != server_of(finding.steps[line.place].world).nodes
+    after = finding.steps[line.place].world
+    return {node.path for node in set(server_of(before).nodes) ^ set(server_of(after).nodes)}
 
 
 def _ends_a_call(finding: Finding, line: Line, client: str) -> bool:

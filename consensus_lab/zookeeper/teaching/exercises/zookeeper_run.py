@@ -182,20 +182,20 @@ def _describe_arrival(delivery: Deliver, step: WorldStep, changes: list[str], gr
 
 def with_version_remark(text: str, choice: Choice, grader: str) -> str:
     """Add a remark to the line of a step in which the student's code overwrites a node whatever its version is."""
-    if isinstance(choice, Deliver) and choice.sender != grader and _ignores_the_version(choice.message):
+    if isinstance(choice, Deliver) and choice.sender != grader and ignores_the_version(choice.message):
         if isinstance(choice.message, m.Multi):
             return tr("{write} (none of these writes checks a version)", write=text)
         return tr("{write} (without a version check)", write=text)
     return text
 
 
-def _ignores_the_version(request: object) -> bool:
+def ignores_the_version(request: object) -> bool:
     """Whether this request overwrites a node's data, whatever has been written there in the meantime."""
     if isinstance(request, m.Multi):
         # One part with a version guards the whole transaction.
         versioned = [part for part in request.writes if isinstance(part, m.CheckVersion | m.SetData | m.Delete)]
         is_guarded = any(part.version != m.ANY_VERSION for part in versioned)
-        return not is_guarded and any(map(_ignores_the_version, request.writes))
+        return not is_guarded and any(map(ignores_the_version, request.writes))
     return isinstance(request, m.SetData) and request.version == m.ANY_VERSION
 
 

@@ -2,13 +2,14 @@
 
 The game is played once more after its verdict, with a tracer for each client. A recipe runs its lines again and again,
 so we show each line as it ran last. The blamed client comes first, but the mistake may be in a line that only another
-client has run, such as the one that should have woken it.
+client has run, such as the one that should have woken it. A condition that has made the blamed client wait may have
+been right for that client, so we also show what it was for the client that came to it last.
 """
 
 from __future__ import annotations
 
 import ast
-from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress
 from enum import Enum
 from pathlib import Path
@@ -16,6 +17,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.grading.pictures.expressions import outermost
 from consensus_lab.grading.pictures.outline import calculates
+from consensus_lab.grading.pictures.own_code import Statement
 from consensus_lab.grading.pictures.paths import PathTracer, Visit
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
@@ -48,7 +50,7 @@ class _Ran(NamedTuple):
     """A line that a client has run."""
 
     client: str
-    place: int  # in that client's history
+    place: int  # among the lines of all clients
     visit: Visit
 
 
@@ -56,18 +58,17 @@ def path_of_game(game: Game, files: Sequence[Path]) -> CodePath:
     """The lines in the student's `files` that explain a lost game. There are none if the game cannot be repeated."""
     if is_final(game.error):  # The last step would use up the time or the memory again.
         return CodePath()
-    histories: dict[str, list[Visit]] = {}
+    history: list[_Ran] = []
     with suppress(Exception, TimeLimit), time_limit(PATIENCE):
-        histories = _histories(game, files)
+        history = _history(game, files)
     blamed = game.checked_call.client if game.checked_call else ""
-    ranked = _by_importance(histories, blamed)[:MOST_LINES]
+    ranked = _by_importance(history, blamed, is_stuck=game.check == "waiting")[:MOST_LINES]
     if not ranked:
         return CodePath()
 
-    clients = [blamed, *histories]
-    known: set[tuple[str, str]] = set()
+    known: dict[tuple[str, str], Statement] = {}  # the line that has first shown each value
     lines = []
-    for ran in sorted(ranked, key=lambda ran: (clients.index(ran.client), ran.place)):
+    for ran in sorted(ranked, key=lambda ran: ran.place):
         line = _line_of(ran, known)._replace(rank=ranked.index(ran))
         if game.check == "waiting" and ran.client == blamed and ran.visit.is_waiting:
             line = line._replace(outcome=tr("still waiting here"))
@@ -78,30 +79,40 @@ def path_of_game(game: Game, files: Sequence[Path]) -> CodePath:
 # -- playing the game again --------------------------------------------------------------------------------------------
 
 
-def _histories(game: Game, files: Sequence[Path]) -> dict[str, list[Visit]]:
-    """All lines that each client runs in a repeat of the game. Empty if that repeat does not fail in the same way."""
+def _history(game: Game, files: Sequence[Path]) -> list[_Ran]:
+    """All lines that the clients run in a repeat of the game. Empty if that repeat does not fail in the same way."""
     again = Game(game.recipe_class, game.requirement)
     tracers = {name: _ClientTracer(files, _value_text) for name in again.run.clients}
+    places: dict[Visit, int] = {}
     for name, client in again.run.clients.items():
-        vars(client)["tell"] = _traced(client.tell, tracers[name])
+        vars(client)["tell"] = _traced(client.tell, tracers[name], places)
 
     again.make_moves(game.moves[:-1])
-    before_last_move = {name: list(tracer.history) for name, tracer in tracers.items()}
+    before_last_move = len(places)
     again.make_moves(game.moves[-1:])
 
     has_same_run = again.run.clauses == game.run.clauses and again.run.tree == game.run.tree
     has_same_error = type(again.error) is type(game.error) and str(again.error) == str(game.error)
     if not has_same_run or not has_same_error or not all(tracer.is_complete for tracer in tracers.values()):
-        return {}
+        return []
+    history = [_Ran(name, places[visit], visit) for name, tracer in tracers.items() for visit in tracer.history]
     if game.check == "change":  # The write is wrong, so what the clients do after it explains nothing.
-        return before_last_move
-    return {name: tracer.history for name, tracer in tracers.items()}
+        history = [ran for ran in history if ran.place < before_last_move]
+    return sorted(history, key=lambda ran: ran.place)
 
 
-def _traced(tell: Callable[[object], object], tracer: PathTracer) -> Callable[[object], object]:
+def _traced(
+    tell: Callable[[object], object], tracer: PathTracer, places: dict[Visit, int]
+) -> Callable[[object], object]:
+    """Trace a client's steps, and number its new lines in `places`, which all clients share."""
+
     def tell_and_trace(message: object) -> object:
-        with tracer.tracing():
-            return tell(message)
+        try:
+            with tracer.tracing():
+                return tell(message)
+        finally:
+            for visit in tracer.history:
+                places.setdefault(visit, len(places))
 
     return tell_and_trace
 
@@ -118,19 +129,32 @@ def _value_text(value: Any) -> str:
 # -- choosing the lines ------------------------------------------------------------------------------------------------
 
 
-def _by_importance(histories: Mapping[str, Sequence[Visit]], blamed: str) -> list[_Ran]:
+def _by_importance(history: Sequence[_Ran], blamed: str, *, is_stuck: bool) -> list[_Ran]:
     """The lines that are worth showing, the most important first."""
     seen: set[Hashable] = set()
-    own = list(_new_lines(blamed, histories.get(blamed, ()), seen))
+    own_history = [ran for ran in history if ran.client == blamed]
+    own = list(_new_lines(own_history, seen))
     turns = {ran: _turn_of(ran.visit, position) for position, ran in enumerate(own)}
-    for client, history in histories.items():
-        for position, ran in enumerate(_new_lines(client, history, seen)):
+    if is_stuck:
+        turns |= {ran: position for position, ran in enumerate(_later_conditions(own, history))}
+    for client in dict.fromkeys(ran.client for ran in history):
+        for position, ran in enumerate(_new_lines([ran for ran in history if ran.client == client], seen)):
             turns[ran] = LINES_BEFORE_OTHERS + _turn_of(ran.visit, position)
 
     ranked = sorted(turns, key=lambda ran: (_is_routine(ran.visit), turns[ran]))
     if own and len(ranked) < FEW_LINES:
-        ranked += _with_other_values(own, histories[blamed])[: FEW_LINES - len(ranked)]
+        ranked += _with_other_values(own, own_history)[: FEW_LINES - len(ranked)]
     return ranked
+
+
+def _later_conditions(own: Sequence[_Ran], history: Sequence[_Ran]) -> Iterator[_Ran]:
+    """Yield the last run of each of a client's `own` conditions, if it has gone the same way for other values."""
+    last_runs = {(ran.visit.statement, ran.visit.outcome): ran for ran in history}
+    for _, _, visit in own:
+        last_run = last_runs[visit.statement, visit.outcome]
+        has_same_values = last_run.visit.answer == visit.answer and last_run.visit.line() == visit.line()
+        if visit.is_true is not None and not has_same_values:
+            yield last_run
 
 
 def _turn_of(visit: Visit, position: int) -> float:
@@ -138,9 +162,10 @@ def _turn_of(visit: Visit, position: int) -> float:
     return position / 3 if calculates(visit) or visit.statement.is_branch else position
 
 
-def _new_lines(client: str, history: Sequence[Visit], seen: set[Hashable]) -> Iterator[_Ran]:
+def _new_lines(history: Sequence[_Ran], seen: set[Hashable]) -> Iterator[_Ran]:
     """Yield a client's lines, the latest first, except for those that have been `seen` to go the same way."""
-    for place, visit in reversed(list(enumerate(history))):
+    for ran in reversed(history):
+        visit = ran.visit
         node = visit.statement.node
         if isinstance(node, ast.While) and isinstance(node.test, ast.Constant):  # `while True` decides nothing.
             continue
@@ -148,7 +173,7 @@ def _new_lines(client: str, history: Sequence[Visit], seen: set[Hashable]) -> It
         way = (visit.statement, visit.outcome if has_several_ways else "")
         if way not in seen:
             seen.add(way)
-            yield _Ran(client, place, visit)
+            yield ran
 
 
 def _is_routine(visit: Visit) -> bool:
@@ -163,27 +188,25 @@ def _is_routine(visit: Visit) -> bool:
     return False
 
 
-def _with_other_values(chosen: Sequence[_Ran], history: Sequence[Visit]) -> list[_Ran]:
+def _with_other_values(chosen: Sequence[_Ran], history: Sequence[_Ran]) -> list[_Ran]:
     """Earlier runs of a client's `chosen` lines in which they have returned something for other values."""
-    client = chosen[0].client
     shown = {ran.visit.line().values for ran in chosen}
     earlier = []
-    for place, visit in reversed(list(enumerate(history))):
-        values = visit.line().values
-        if isinstance(visit.statement.node, ast.Return) and values not in shown:
+    for ran in reversed(history):
+        values = ran.visit.line().values
+        if isinstance(ran.visit.statement.node, ast.Return) and values not in shown:
             shown.add(values)
-            earlier.append(_Ran(client, place, visit))
+            earlier.append(ran)
     return earlier
 
 
-def _line_of(ran: _Ran, known: set[tuple[str, str]]) -> PathLine:
-    """A line with its outcome, and with those of its values that are not `known` from the lines above it."""
+def _line_of(ran: _Ran, known: dict[tuple[str, str], Statement]) -> PathLine:
+    """A line with its outcome, and with those of its values that are not `known` from other lines above it."""
     visit = ran.visit
     values = []
     parts = [part for part in visit.parts if not any(isinstance(node, ast.Await) for node in ast.walk(part))]
     for code, text in outermost(parts, visit.texts).items():
-        if (code, text) not in known:
-            known.add((code, text))
+        if known.setdefault((code, text), visit.statement) is visit.statement:
             values.append(f"{code} = {text}")
 
     node = visit.statement.node
@@ -192,7 +215,7 @@ def _line_of(ran: _Ran, known: set[tuple[str, str]]) -> PathLine:
     if visit.answer and is_answer_used:
         outcomes.insert(0, tr("gets {value}", value=visit.answer))
         if isinstance(node, ast.Assign) and isinstance(node.value, ast.Await):
-            known.add((ast.unparse(node.targets[0]), visit.answer))
+            known[ast.unparse(node.targets[0]), visit.answer] = visit.statement
     return visit.line()._replace(
         function=tr("{client}'s {function}", client=ran.client, function=visit.function),
         outcome=tr("; ").join(filter(None, outcomes)),
