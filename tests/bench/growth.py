@@ -23,6 +23,7 @@ from unittest.mock import patch
 import psutil
 
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.grading.workbook import start
 from consensus_lab.scenarios.releases import current_release
 from tests.bench.screen import Terminal
 from tests.check.linearizability.long_histories import valid_history, with_stale_read
@@ -99,9 +100,26 @@ def lecture(size: int) -> str:
     return written("talk.lecture", f"consensus-lab lecture 5\nrelease: {current_release()}\ntitle: Growth\n\n{slides}")
 
 
+def helpers(size: int) -> str:
+    return "".join(f"\n\ndef helper_{number}(value):\n    return value + {number}\n" for number in range(size))
+
+
 def answer_with_helpers(size: int) -> str:
-    helpers = [f"\n\ndef helper_{number}(value):\n    return value + {number}\n" for number in range(size)]
-    return written("exercise.py", find_lesson("ping").read("solution.py") + "".join(helpers))
+    return written("exercise.py", find_lesson("ping").read("solution.py") + helpers(size))
+
+
+def lesson_with_helpers(size: int) -> str:
+    """A student's folder for Paxos, whose answer has this many further functions."""
+    book = start(find_lesson("paxos"), Path("03_paxos"))
+    book.write(book.lesson.read("solution.py") + helpers(size))
+    return "03_paxos"
+
+
+def hidden_tests(size: int) -> str:
+    tests = [
+        f"    def test_{number}(self, exercise):\n        assert exercise.SendingCaller\n" for number in range(size)
+    ]
+    return written("hidden.py", "class TestSendingCaller:\n" + "".join(tests))
 
 
 def submissions(size: int) -> str:
@@ -169,6 +187,14 @@ CASES = (
     Case("sweep seeds, seeds", 200, "sweep seeds paxos --seeds {n} --workers 1"),
     Case("sweep submissions, students", 1, "sweep submissions {input} --csv grades.csv --workers 1", submissions),
     Case("grade, functions in the answer", 100, "grade {input}", answer_with_helpers),
+    Case("pytest, functions in the answer", 100, "pytest {input} -k VotingAcceptor", lesson_with_helpers),
+    Case("learn list, functions in the answer", 100, "learn list", lesson_with_helpers),
+    Case("learn hint, functions in the answer", 100, "learn hint {input} 3", lesson_with_helpers),
+    Case("learn pack, functions in the answer", 100, "learn pack --all Ada", lesson_with_helpers),
+    Case("learn reset, functions in the answer", 100, "learn reset {input} 3 --yes", lesson_with_helpers),
+    Case("learn steps, functions in the answer", 100, "learn steps {input}", lesson_with_helpers, ON_THE_BOARD),
+    Case("learn run, functions in the answer", 100, "learn run {input}", lesson_with_helpers, ON_THE_BOARD),
+    Case("kit gradescope, hidden tests", 20, "kit gradescope ping kit.zip --tests {input}", hidden_tests),
     Case("lint, functions in the answer", 100, "lint {input}", answer_with_helpers),
     Case("problems, students", 2, "problems paxos --seed 1 --class {input}", class_list),
     Case("problems, problems", 4, "problems paxos --seed 1 --count {n}"),
