@@ -261,8 +261,8 @@ def test_the_question_names_work_that_is_gone_before_it_offers_a_friends_file(
     has_terminal,
     mine,
     other,
-    home,
-    monkeypatch,  # noqa: F811
+    home,  # noqa: F811
+    monkeypatch,
 ):
     monkeypatch.setattr(learn_pack, "is_terminal", lambda stream: has_terminal)
     moved = own(passing(home / "desktop", SEND, WAIT, BOOK))
