@@ -20,6 +20,8 @@ from consensus_lab.scenarios.descriptor import descriptors
 from consensus_lab.site.handouts import RUNS, page, whole_handout
 from consensus_lab.site.workbench.data import described
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, story_in_marker
+from consensus_lab.steps.units import units
+from consensus_lab.work.assignments import name_of
 from consensus_lab.work.unit_progress import in_order_of_steps, is_further, main_exercises
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
@@ -383,3 +385,11 @@ def test_in_the_browser_a_prediction_has_no_instructions_for_typing(language: st
     task = exercises[0]["task"]
     assert "TRUNC" in task
     assert re.findall(r"\bstory\.|foretell|dictionary|字典", task) == []
+
+
+@pytest.mark.parametrize("handout", HANDOUTS)
+@pytest.mark.parametrize("lesson", rule_lessons(), ids=lambda lesson: lesson.name)
+def test_the_opening_names_only_units_that_exist(lesson, handout):
+    opening = lesson.read(handout).split("\n\n")[1]
+    named = set(re.findall(r"(?:`|learn steps )([a-z-]+)`", opening))
+    assert named <= {name_of(unit) for unit in units()}
