@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import re
 from collections.abc import Iterable
 from contextlib import suppress
@@ -17,11 +18,20 @@ DECLARED_ENCODING = re.compile(r"\A((?:[ \t\f]*(?:#.*)?\n)??[ \t\f]*#.*?coding[:
 """Finds a comment such as ``# coding: gbk`` in the first two lines of a Python file (PEP 263). The second group is the
 name of the encoding, and the first is everything before it."""
 MOST_CHARACTERS = 50_000_000  # enough for a trace of 500,000 steps; a device such as /dev/zero would never end
+SMALL_FILE = 10_000_000  # bytes: ten times what a znode can hold, and so what a reconfiguration can write
 MOST_DIGITS = 18  # more are a typing mistake, and Python does not read numbers of more than some thousand digits
 
 
 class BadCast(BadInput):
     """No cast can be made from these parameters: one of them is unknown, or has a value that it does not take."""
+
+
+def read_small_file(path: Path) -> bytes:
+    """Return the bytes of a file of settings or keys. Raises OSError, also if it has more than `SMALL_FILE` bytes."""
+    data = read_at_most(path, SMALL_FILE + 1)
+    if len(data) > SMALL_FILE:
+        raise OSError(errno.EFBIG, f"it has more than {SMALL_FILE:,} bytes", str(path))
+    return data
 
 
 def read_at_most(path: Path, size: int) -> bytes:

@@ -11,10 +11,10 @@ from consensus_lab.board.stills import _plan_in
 from consensus_lab.cli import main
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios import descriptor, script, script_header, script_runner
+from consensus_lab.scenarios.user_files import SMALL_FILE
 from consensus_lab.turns.files import load_turn
 from consensus_lab.zookeeper.serve.configuration.jvm_flags import read_assignments
 from consensus_lab.zookeeper.serve.configuration.properties import read_properties
-from consensus_lab.zookeeper.serve.small_files import MOST_BYTES
 
 HEADER = "title: Long\nprotocol: two-phase-commit\n\n"
 
@@ -58,7 +58,7 @@ def test_a_count_does_not_lead_a_story_past_the_limit(monkeypatch):
 @pytest.mark.parametrize("read", [read_properties, lambda path: read_assignments(path, {})], ids=["zoo.cfg", "flags"])
 def test_a_huge_file_of_settings_is_refused(read):
     with open("huge", "wb") as file:
-        file.truncate(MOST_BYTES + 1)
+        file.truncate(SMALL_FILE + 1)
     with pytest.raises(BadInput, match="more than 10,000,000 bytes"):
         read(Path("huge"))
 

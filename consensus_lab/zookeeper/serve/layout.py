@@ -6,8 +6,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from consensus_lab.net.ports import HOST, Ports
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.serve.configuration.properties import escaped
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 COMMON_LINES = ("admin.enableServer=false", "4lw.commands.whitelist=*")
 

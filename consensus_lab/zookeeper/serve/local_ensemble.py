@@ -24,6 +24,7 @@ from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.ports import HOST, refuse_taken
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.serve.event_files import line_of
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control
@@ -31,7 +32,6 @@ from consensus_lab.zookeeper.serve.faults.reports import SERVING, State
 from consensus_lab.zookeeper.serve.faults.words import FAULT_WORDS, NO_LEADER, FaultCommands
 from consensus_lab.zookeeper.serve.layout import Layout, is_generated
 from consensus_lab.zookeeper.serve.own_rules.counts import COUNT_FILES, calls_in
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.wire.numbers import hexadecimal
 
 if TYPE_CHECKING:

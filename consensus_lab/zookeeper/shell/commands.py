@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.decoding import decode
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.client import (
     AddWatchMode,
     BadVersionError,
@@ -32,7 +33,6 @@ from consensus_lab.zookeeper.core.acl import read_acl, rights_text
 from consensus_lab.zookeeper.core.data_node import MAX_TTL
 from consensus_lab.zookeeper.core.quota import limit_path
 from consensus_lab.zookeeper.quorum.membership import read_text
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.shell import quotas, text
 from consensus_lab.zookeeper.shell.usage import ParsedArguments, Usage
 from consensus_lab.zookeeper.wire.jute import MAX_BUFFER

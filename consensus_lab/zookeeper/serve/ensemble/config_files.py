@@ -17,6 +17,7 @@ from io import StringIO
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import (
     BLANKS,
@@ -28,7 +29,6 @@ from consensus_lab.zookeeper.serve.configuration.properties import (
 from consensus_lab.zookeeper.serve.ensemble.config import users_wildcard, with_dynamic
 from consensus_lab.zookeeper.serve.errors import DiskError
 from consensus_lab.zookeeper.serve.log import LOG
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 from consensus_lab.zookeeper.serve.storage.snapshot_file import finish
 
 ABOUT_SERVERS = re.compile(r"\s*(server\.|group|weight|dynamicConfigFile|peerType)")

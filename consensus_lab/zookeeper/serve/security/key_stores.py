@@ -18,8 +18,8 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.language.decoding import decode
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 # -- JKS ---------------------------------------------------------------------------------------------------------------
 # Java's keytool wrote this format by default before Java 9.

@@ -19,13 +19,13 @@ from weakref import WeakSet
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode_file
+from consensus_lab.scenarios.user_files import read_small_file
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.listening import Hosts, described, is_wildcard
 from consensus_lab.zookeeper.serve.configuration.settings import Settings, TlsSettings, listening_host
 from consensus_lab.zookeeper.serve.errors import ListenError, StoreError
 from consensus_lab.zookeeper.serve.log import LOG
 from consensus_lab.zookeeper.serve.security.key_stores import Store
-from consensus_lab.zookeeper.serve.small_files import read_small_file
 
 VERSIONS = {"TLSv1.2": ssl.TLSVersion.TLSv1_2, "TLSv1.3": ssl.TLSVersion.TLSv1_3}
 CLIENT_AUTH = {"need": ssl.CERT_REQUIRED, "want": ssl.CERT_OPTIONAL, "none": ssl.CERT_NONE}
