@@ -187,6 +187,7 @@ def test_the_workers_of_a_sweep_share_the_memory(
     searches: int, megabytes: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     pretend(monkeypatch, machine=8_000, used=0)
+    monkeypatch.setattr("consensus_lab.check.engine.select_engine.available_cores", lambda: 4)
     options = {"workers": 4, "scheduler": "", "states": 100, "seconds": 10, "memory": None}
     assert kinds._budget_of_search(search_limits(options, searches)).memory == megabytes
 

@@ -38,6 +38,7 @@ ARGUMENTS = {
 NOT_OUTPUT_FILES = {
     # These are only read.
     "grade lesson",
+    "learn pack --take",
     "problems --class",
     "problems --grade",
     "sweep submissions --class",

@@ -73,7 +73,7 @@ def test_a_condition_is_also_shown_for_the_later_client_that_could_have_ended_th
 
 def test_lines_that_overwrite_another_clients_write_never_stand_without_it(tmp_path):
     failure = failure_of("lost update", tmp_path)
-    assert "set the load of b to the value that it already had" in failure.error.failure.headline
+    assert "set a load to the value that it already had" in failure.error.failure.headline
     screen = screen_of(failure)
     assert screen.index("another client (c2) writes: /loads/b") < screen.index("none of these writes checks a version")
 

@@ -353,13 +353,11 @@ class TakesTheLowest(Requirement):
     def returned(self, run: RecipeRun, call: RecipeCall) -> None:
         """Check a call of `take` that has returned: its result must be the server whose load it has raised."""
         raised_servers = call.seen  # `wrote` has recorded them
-        written_servers = [server for server in self.loads if f"{self.path}/{server}" in call.written]
-        if written_servers and not raised_servers:
+        has_written = any(f"{self.path}/{server}" in call.written for server in self.loads)
+        if has_written and not raised_servers:
             call.fail(
-                "{client} set the load of {name} to the value that it already had. "
-                "The server gets work that is not counted.",
+                "{client} set a load to the value that it already had. The server gets work that is not counted.",
                 must="{client} returns only after it has added 1 to the lowest load",
-                name=written_servers[0],
             )
         if not raised_servers:
             call.fail(
