@@ -103,7 +103,9 @@ def test_a_lessons_name_leads_to_the_work_in_another_folder_even_after_a_new_sta
     answer(friday, "SturdyLock")
     assert open_workbook(LOCKS.name).exercise == friday.exercise
     os.utime(monday.exercise, (0, 0))
-    assert "not in the pack: FencedStore" in " ".join(invoke("learn", "pack", "--all", "Ada").output.split())
+    assert invoke("learn", "pack", "--all", "Ada").exit_code == 2, "Monday's file has passed another exercise"
+    packed = invoke("learn", "pack", "--all", "--take", friday.exercise, "Ada")
+    assert "not in the pack: FencedStore" in " ".join(packed.output.split())
 
 
 def test_a_blank_file_is_not_called_ready_to_hand_in():
