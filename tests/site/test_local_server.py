@@ -8,6 +8,9 @@ import pytest
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.site.publishing.contents import Contents
+from consensus_lab.site.publishing.local import Application
+from consensus_lab.site.sources import BuildFailed
 from tests.site.cache.checkout import PAGE_NAME, PING, Checkout
 from tests.site.conftest import drain, look
 from tests.site.local_server import fetch, request, running
@@ -162,3 +165,22 @@ def test_an_offline_copy_gets_the_files_of_a_complete_build(checkout, local):
 )
 def test_the_server_gives_only_the_site_and_only_under_its_own_name(local, path, host, status):
     assert request(local + path, Host=host)[0] == status
+
+
+def test_a_mistake_that_is_saved_during_a_request_is_not_shown_as_the_version_before_it():
+    """The page would stay in the browser when the author takes the mistake back."""
+
+    class EditedMeanwhile:
+        contents = Contents(only=(PAGE_NAME,))
+        present_version = "right"
+
+        def version(self):
+            return self.present_version
+
+        def page(self, language, name):
+            self.present_version = "wrong"
+            raise BuildFailed("a mistake")
+
+    reply = Application(EditedMeanwhile()).reply_to(f"/{PAGE_NAME}.html")
+    assert "a mistake" in reply.body
+    assert 'data-version="right"' not in reply.body

@@ -155,6 +155,8 @@ class Application:
         except BuildFailed as error:
             status = HTTPStatus.INTERNAL_SERVER_ERROR
             html = _page_that_explains(error)
+            if self._preview.version() != version:
+                version = ""  # We can't tell which version has the mistake, so the browser must ask again.
         folder = self._root + PREVIEW
         program = program_to_type(from_any_folder=True)
         additions = (
