@@ -7,6 +7,7 @@ judged as it is now.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
@@ -108,12 +109,22 @@ class Standing:
         points = sum(stored_points.get(name, 0) for name in answered)
         without_points = [name for name in passed if name not in stored_points]
         if without_points:  # An exercise that has passed has earned all of its points.
-            points += sum(result.points for result in report_without_work(book.lesson, without_points).results)
+            points += sum(_full_points(book.lesson)[name] for name in without_points)
         if not has_progress:
             return cls(points, passed, is_outdated=len(passed) < len(answered))
         # Every file of a project answers all stages, even those that its author has not reached.
         untested = book.stale if book.lesson.is_project and passed else untested_answers(book)
         return cls(points, passed, is_outdated=bool(untested))
+
+
+@cache
+def _full_points(lesson: Lesson) -> dict[str, float]:
+    """What each exercise is worth. It takes a process to find that out, and a question may show several files."""
+    names = [exercise.name for exercise in lesson.exercises]
+    points: defaultdict[str, float] = defaultdict(float)
+    for result in report_without_work(lesson, names).results:
+        points[result.exercise] += result.points
+    return points
 
 
 # -- work that is gone -------------------------------------------------------------------------------------------------

@@ -151,6 +151,9 @@ def test_starting_takes_the_answers_along_unless_it_is_a_fresh_start():
     assert f"Using {COPY}, and not {TEMPLATE}." in output_of("learn", "hint", "paxos")
 
 
+@pytest.mark.soak(
+    in_ci=["make-earlier", "wheel-later", "make-more"], covering="each reason to take a file, and both installations"
+)
 @pytest.mark.parametrize(
     ("in_template", "saved_at", "used", "left_out"),
     [
