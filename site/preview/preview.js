@@ -103,7 +103,8 @@
     }
   }
 
-  ConsensusLab.isBuiltOnDemand = true; // "Keep offline" has to wait for a complete build.
+  // "Keep offline" has to wait for a complete build. A page that only explains a mistake has none of our other scripts.
+  if (typeof ConsensusLab !== "undefined") ConsensusLab.isBuiltOnDemand = true;
 
   // A page from the offline copy does not have this script, so reloading always gets the newest version.
   followEdits();
