@@ -32,9 +32,9 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.notation import means
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import words_of
 from consensus_lab.scenarios.free.experiments import Experiment, carry_out, newcomer, submitted, typed
 from consensus_lab.scenarios.free.typed import cleaned, requests_for
+from consensus_lab.scenarios.plugins.catalogue import words_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Choice, Reset, RuleFailed, Submit, Sync, World, WorldStep

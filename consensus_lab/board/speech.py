@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
+from consensus_lab.board.narrator.rounds import FAILURES
 from consensus_lab.board.slide import Arrow, Bubble, Scene
 from consensus_lab.board.style import check_chip
 from consensus_lab.board.text import name_in, width_of
 from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT
-from consensus_lab.narrator.rounds import FAILURES
 from consensus_lab.presentation.picture import Chip, Standing, Thought, tone_of
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
 

@@ -15,7 +15,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival, Fact, Wording
 from consensus_lab.presentation.labels import label_of
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing
-from consensus_lab.scenarios.catalogue import recast
+from consensus_lab.scenarios.plugins.catalogue import recast
 from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, StandIn
 from consensus_lab.sim import World
 

@@ -22,6 +22,7 @@ from functools import partial
 from types import ModuleType
 from typing import Any, NamedTuple, get_args
 
+from consensus_lab.board.narrator.rounds import FAILURES, text_of
 from consensus_lab.board.stand_ins import OneRealNode, wording_with_stand_ins
 from consensus_lab.kernel import Address, Cast, Process, View
 from consensus_lab.kernel.cast import protocol_reference
@@ -30,7 +31,6 @@ from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
-from consensus_lab.narrator.rounds import FAILURES, text_of
 from consensus_lab.presentation.facts import Arrival, Event, Wording
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import (
@@ -55,8 +55,8 @@ from consensus_lab.presentation.picture import (
     unwritten,
 )
 from consensus_lab.presentation.server_logs import Logs, logs_of
-from consensus_lab.scenarios.catalogue import protocol
-from consensus_lab.scenarios.descriptor import TEACHING, descriptor, has_name_collision
+from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.scenarios.plugins.descriptor import TEACHING, descriptor, has_name_collision
 from consensus_lab.scenarios.progress import awaited_by
 from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
@@ -73,7 +73,7 @@ class Style(NamedTuple):
     plain_witness: Callable[[View, str], str | None] = lambda view, name: None
     reaction: Callable[[Arrival], str | None] = lambda step: None  # see `board.focus.reactions`
     reason_for_decision: Callable[[Arrival], str | None] = lambda step: None  # likewise
-    # Adapts a board to what one node knows when a message or timer reaches it; see `turns.viewpoint`.
+    # Adapts a board to what one node knows when a message or timer reaches it; see `course.turns.viewpoint`.
     known_board: Callable[[Board, View, Address, Any], Board] | None = None
     reason_of_sender: Callable[[Sequence[Arrival]], str | None] = lambda steps: None  # see `board.focus.reactions`
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.scenarios.plugins.descriptor import built_in
 from consensus_lab.scenarios.script_header import title_and_summary
 from consensus_lab.scenarios.user_files import read_text
 

@@ -19,9 +19,9 @@ from consensus_lab.check.engine.bounds import Bound, count
 from consensus_lab.check.engine.memory import MEGABYTE
 from consensus_lab.check.engine.search import INTERRUPT, Progress
 from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
-from consensus_lab.check.idle_claims import Doubt
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.story import Story
+from consensus_lab.check.vacuity.idle_claims import Doubt
 from consensus_lab.kernel import Cast
 from consensus_lab.language.sentences import tr
 

@@ -18,8 +18,8 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import MOST_DIGITS
 
 if TYPE_CHECKING:
-    from consensus_lab.classroom.class_list import Student
-    from consensus_lab.work.assignments import Assignment
+    from consensus_lab.course.classroom.class_list import Student
+    from consensus_lab.course.work.assignments import Assignment
 
 
 class EncodingName(click.types.StringParamType):
@@ -40,7 +40,7 @@ class UsualName(click.types.StringParamType):
     """A name that may begin with that of a protocol. The command gets it as the catalog spells it."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        from consensus_lab.scenarios.usual_names import spelled_out
+        from consensus_lab.scenarios.plugins.usual_names import spelled_out
 
         return spelled_out(super().convert(value, param, ctx))
 
@@ -54,8 +54,8 @@ class Name(UsualName):
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
         """Offer the names that begin with the typed text. If there is none, let the shell offer files."""
         from consensus_lab.board.lectures import lecture_files
-        from consensus_lab.scenarios.catalogue import all_protocols, scenario_files
         from consensus_lab.scenarios.contrast import shipped
+        from consensus_lab.scenarios.plugins.catalogue import all_protocols, scenario_files
 
         names: list[str] = []
         # SCRIPT, TARGET and SCENARIO are the three instances of this class, defined below.
@@ -166,7 +166,7 @@ def assignment_from(whole_path: bool, units: Sequence[str], hidden_tests: Path |
         return None
     if hidden_tests is not None:
         raise BadInput(tr("hidden tests belong to one lesson, so --tests does not go with --path or --unit"))
-    from consensus_lab.work.assignments import Assignment  # Most commands need no lessons.
+    from consensus_lab.course.work.assignments import Assignment  # Most commands need no lessons.
 
     names = ",".join(units).replace("，", ",").split(",") if units else []
     if not all(name.strip() for name in names):
@@ -180,6 +180,6 @@ def students_from(class_list: Path | None, encoding: str | None) -> list[Student
         if encoding:
             raise BadInput(tr("--encoding applies only to the class list, so it needs --class"))
         return []
-    from consensus_lab.classroom.class_list import read_class_list  # Most commands need no class list.
+    from consensus_lab.course.classroom.class_list import read_class_list  # Most commands need no class list.
 
     return read_class_list(class_list, lambda note: click.echo(one_line(note), err=True), encoding or "")

@@ -9,15 +9,15 @@ import click
 
 from consensus_lab.cli.grade_report import VERDICTS, indented, not_passed, verdict
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.course.work.assignments import Assignment, name_of, results_by_task, tasks_of
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.written import rule_names
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import PRIVATE, Workbook
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.work.assignments import Assignment, name_of, results_by_task, tasks_of
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.written import rule_names
 
 
 def grade_assignment(

@@ -8,20 +8,20 @@ from pathlib import Path
 
 import click
 
-from consensus_lab.classroom.class_list import Student
-from consensus_lab.classroom.feedback_archive import is_feedback_archive, return_addresses
-from consensus_lab.classroom.gradebook import Upload, typed_name
-from consensus_lab.classroom.submissions import Submissions
 from consensus_lab.cli import was_given
 from consensus_lab.cli.output_options import refuse_unwritable, text_that_begins
+from consensus_lab.course.classroom.class_list import Student
+from consensus_lab.course.classroom.feedback_archive import is_feedback_archive, return_addresses
+from consensus_lab.course.classroom.gradebook import Upload, typed_name
+from consensus_lab.course.classroom.submissions import Submissions
+from consensus_lab.course.sweep.assigned import Choice, choices_among
+from consensus_lab.course.sweep.feedback import INDEX
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.sweep.assigned import Choice, choices_among
-from consensus_lab.sweep.feedback import INDEX
 
 SEVERAL_LESSONS = (
     "The submissions have several lessons, but the gradebook takes one grade for each student. Nothing was graded. "

@@ -26,31 +26,31 @@ from consensus_lab.check.fuzz.counterexample import LINES
 from consensus_lab.check.fuzz.fault_profile import COUNTED, KINDS, REACTIONS, menu_of
 from consensus_lab.check.fuzz.report import Finding, investigate, more_failures, searched
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Schedule, usual_schedule
-from consensus_lab.check.idle_claims import ONLY_NONE, Doubt, only_returns_none, unlisted
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.saved_traces import tried_out
-from consensus_lab.check.unused_rules import unused_rules, warning
-from consensus_lab.check.watched_claims import watched
+from consensus_lab.check.vacuity.idle_claims import ONLY_NONE, Doubt, only_returns_none, unlisted
+from consensus_lab.check.vacuity.unused_rules import unused_rules, warning
+from consensus_lab.check.vacuity.watched_claims import watched
 from consensus_lab.cli import command_start_time, command_with_examples, fail, was_given
 from consensus_lab.cli.arguments import POSITIVE, SECONDS, SEED, coverage_option, target_with_cast
 from consensus_lab.cli.check import progress_text, shortening_text
 from consensus_lab.cli.lint import deterministic, refuse_nondeterministic
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_coverage, refuse_a_bool
+from consensus_lab.course.sweep import ParallelCampaign, Pool
+from consensus_lab.course.sweep.campaign import HEAD_START
+from consensus_lab.course.sweep.kinds import common_row
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr
-from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.scenarios.plugins.descriptor import built_in
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.coverage import Coverage, watching
 from consensus_lab.sim.trace_files import Filing, filing
-from consensus_lab.sweep import ParallelCampaign, Pool
-from consensus_lab.sweep.campaign import HEAD_START
-from consensus_lab.sweep.kinds import common_row
 
 PROGRESS_INTERVAL = 10
 """The seconds between two lines of progress if there is no terminal."""

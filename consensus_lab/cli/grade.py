@@ -23,6 +23,9 @@ from consensus_lab.cli.grade_report import StagePrinter, own_test_lines, point_o
 from consensus_lab.cli.output_options import OutputFile, text_that_begins, write
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import print_later_output, print_output, print_steps
+from consensus_lab.course.work.assignments import Assignment
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import all_workbooks, how_to_start, names_a_path, open_workbook, open_workbooks
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.failing_case import play_again
 from consensus_lab.grading.grade import MEMORY, PATIENCE, GraderFailed, grade, grade_stages
@@ -31,9 +34,6 @@ from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import early_start
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import all_workbooks, how_to_start, names_a_path, open_workbook, open_workbooks
 
 EXIT_CODES = {"pass": ExitCode.SUCCESS, "unjudged": ExitCode.INCONCLUSIVE}
 """The exit code for the status of a report. Any other status is a failure, including that of an incomplete file."""

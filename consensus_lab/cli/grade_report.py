@@ -23,6 +23,16 @@ from consensus_lab.check.lint.source import Finding
 from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import terminal_width, wrap_line
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.course.steps.own_rules import own_boards
+from consensus_lab.course.steps.path import lesson_after, path_lessons, system_for
+from consensus_lab.course.steps.searchable import can_search
+from consensus_lab.course.work.unit_progress import (
+    finished_unit_notes,
+    in_order_of_steps,
+    is_further,
+    main_exercises,
+    whole_lesson_notes,
+)
 from consensus_lab.grading.failure import LOOK
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.pictures.failures import details_beside
@@ -36,16 +46,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim.trace_files import command
-from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import lesson_after, path_lessons, system_for
-from consensus_lab.steps.searchable import can_search
-from consensus_lab.work.unit_progress import (
-    finished_unit_notes,
-    in_order_of_steps,
-    is_further,
-    main_exercises,
-    whole_lesson_notes,
-)
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span

@@ -15,6 +15,8 @@ from consensus_lab.cli.output_options import (
     refuse_destructive_outputs,
     zip_that_has,
 )
+from consensus_lab.course.work.assignments import Assignment
+from consensus_lab.course.work.opening import lesson_named
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.kits import (
     github_repository,
@@ -32,8 +34,6 @@ from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.whole_files import write_whole
-from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.opening import lesson_named
 
 INSTRUCTIONS = (
     "The main steps of these units count:\n\n{units}\n"

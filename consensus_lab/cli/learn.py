@@ -25,6 +25,26 @@ from consensus_lab.cli.grade_report import (
 from consensus_lab.cli.learn_reading import part_for_hints
 from consensus_lab.cli.learn_session import LearnSession, how_to_begin, run_dialogue
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.course.steps.earlier_work import fill_in
+from consensus_lab.course.steps.first_attempts import give_attempt
+from consensus_lab.course.steps.first_stages import opens_with_first_stage
+from consensus_lab.course.steps.own_rules import own_board, own_command
+from consensus_lab.course.steps.path import lesson_after, path_lessons, stops
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import Unit, listed_units
+from consensus_lab.course.work.folders import Folders, notice_of_changes
+from consensus_lab.course.work.opening import (
+    how_to_start,
+    names_a_path,
+    open_workbook,
+    open_workbooks,
+    workbook_of,
+)
+from consensus_lab.course.work.progress import Count, half_written_notes
+from consensus_lab.course.work.reader import is_archive, opened
+from consensus_lab.course.work.unit_progress import progress_lines, units_of
+from consensus_lab.course.work.unpacking import Unpacked, unpack
+from consensus_lab.course.work.written import answered_in, is_untouched
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.readiness import require_ready
 from consensus_lab.grading.failure import LOOK
@@ -38,29 +58,9 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.breakpoints import breakpoints
+from consensus_lab.scenarios.plugins.usual_names import protocol_called
 from consensus_lab.scenarios.user_files import nearest
-from consensus_lab.scenarios.usual_names import protocol_called
 from consensus_lab.sim.trace_files import command as play_command
-from consensus_lab.steps.earlier_work import fill_in
-from consensus_lab.steps.first_attempts import give_attempt
-from consensus_lab.steps.first_stages import opens_with_first_stage
-from consensus_lab.steps.own_rules import own_board, own_command
-from consensus_lab.steps.path import lesson_after, path_lessons, stops
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import Unit, listed_units
-from consensus_lab.work.folders import Folders, notice_of_changes
-from consensus_lab.work.opening import (
-    how_to_start,
-    names_a_path,
-    open_workbook,
-    open_workbooks,
-    workbook_of,
-)
-from consensus_lab.work.progress import Count, half_written_notes
-from consensus_lab.work.reader import is_archive, opened
-from consensus_lab.work.unit_progress import progress_lines, units_of
-from consensus_lab.work.unpacking import Unpacked, unpack
-from consensus_lab.work.written import answered_in, is_untouched
 
 NOT_A_SOURCE = (
     "there is no file or folder {path}. Put a name with spaces in quotes, and separate units with commas but no spaces"
@@ -163,7 +163,7 @@ def steps_command(lesson: str | None) -> None:
     """
     from consensus_lab import tui
     from consensus_lab.cli.play import require_screen
-    from consensus_lab.tui.steps.progress import Progress
+    from consensus_lab.tui.course.progress import Progress
 
     work: Unit | list[Workbook] | None = None
     if lesson and is_archive(Path(lesson)):
@@ -502,7 +502,7 @@ def harm_command(lesson: str, named: str) -> None:
 
     The exit code is 1 if a harmful run is found. It is 3 if none is found, which does not prove that the rule is safe.
     """
-    from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
+    from consensus_lab.course.steps.harm import search_for_harm  # It loads the model checker.
 
     book = open_workbook(lesson, tell)
     require_started(book)

@@ -19,6 +19,44 @@ from consensus_lab.cli import is_terminal
 from consensus_lab.cli.assignment_report import assignment_lines, grade_assignment
 from consensus_lab.cli.grade_report import indented, offer_absent_exercises, print_lines, tell
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.course.steps.units import units
+from consensus_lab.course.work import progress
+from consensus_lab.course.work.ancestry import ancestor_with
+from consensus_lab.course.work.archives import Allowance, unzip
+from consensus_lab.course.work.assignments import Assignment, name_of
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.left_out import left_out_of_course, left_out_of_lesson, on_lost_work, place_of
+from consensus_lab.course.work.loading_check import check_by_loading
+from consensus_lab.course.work.opening import (
+    all_workbooks,
+    how_to_start,
+    names_a_path,
+    open_workbook,
+    open_workbooks,
+    workbook_of,
+)
+from consensus_lab.course.work.packs import (
+    ANSWERS,
+    ancestors_of_a_copy,
+    files_of,
+    name_in_pack,
+    name_of_pack,
+    pack,
+    pack_lessons,
+)
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.rivals import (
+    Rivals,
+    Standing,
+    lost_work,
+    remember_choice,
+    results_now,
+    unsettled_rivals,
+    untested_answers,
+)
+from consensus_lab.course.work.taking import take_progress
+from consensus_lab.course.work.unit_progress import progress_lines
+from consensus_lab.course.work.written import is_blank, is_untouched
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import course
@@ -31,45 +69,7 @@ from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.steps.units import units
 from consensus_lab.whole_files import write_whole
-from consensus_lab.work import progress
-from consensus_lab.work.ancestry import ancestor_with
-from consensus_lab.work.archives import Allowance, unzip
-from consensus_lab.work.assignments import Assignment, name_of
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.left_out import left_out_of_course, left_out_of_lesson, on_lost_work, place_of
-from consensus_lab.work.loading_check import check_by_loading
-from consensus_lab.work.opening import (
-    all_workbooks,
-    how_to_start,
-    names_a_path,
-    open_workbook,
-    open_workbooks,
-    workbook_of,
-)
-from consensus_lab.work.packs import (
-    ANSWERS,
-    ancestors_of_a_copy,
-    files_of,
-    name_in_pack,
-    name_of_pack,
-    pack,
-    pack_lessons,
-)
-from consensus_lab.work.reader import opened
-from consensus_lab.work.rivals import (
-    Rivals,
-    Standing,
-    lost_work,
-    remember_choice,
-    results_now,
-    unsettled_rivals,
-    untested_answers,
-)
-from consensus_lab.work.taking import take_progress
-from consensus_lab.work.unit_progress import progress_lines
-from consensus_lab.work.written import is_blank, is_untouched
 
 NOT_A_NAME = (
     "the last argument must be your own name, and not {name!r}. Put it in quotes, and separate units with commas"

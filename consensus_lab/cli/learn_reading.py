@@ -9,6 +9,8 @@ import click
 
 from consensus_lab.cli import in_rows
 from consensus_lab.cli.grade_report import not_passed, rows_of, styled_line
+from consensus_lab.course.steps.first_stages import opens_with_first_stage
+from consensus_lab.course.work.written import is_untouched
 from consensus_lab.grading.failure import SavedRun
 from consensus_lab.grading.lessons import Exercise, Lesson, part_of_hint
 from consensus_lab.grading.reports import Report, Result
@@ -16,8 +18,6 @@ from consensus_lab.grading.tasks import StagePart, experiment_after, parts_of, t
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.first_stages import opens_with_first_stage
-from consensus_lab.work.written import is_untouched
 
 # These keys turn pages, and step through the rounds of a story. A terminal has two escape sequences for an arrow key.
 BACK = ("\x1b[D", "\x1bOD", ",")
@@ -125,7 +125,7 @@ class Reading:
 
 
 def _styled_rows(markdown: str, width: int) -> list[str]:
-    from consensus_lab.tui.steps.prose import prose  # It loads Textual.
+    from consensus_lab.tui.course.prose import prose  # It loads Textual.
 
     return [styled_line(spans) for spans in prose(markdown, width).lines]
 

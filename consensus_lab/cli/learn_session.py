@@ -21,6 +21,22 @@ from consensus_lab.cli import grade_report, in_rows, paragraphs, terminal_width
 from consensus_lab.cli.grade_report import INDENT, rows_of, short_failure, with_blank_line
 from consensus_lab.cli.learn_quiz import PredictionQuiz
 from consensus_lab.cli.learn_reading import Reading, live_offer, part_for_hints, reading_keys, where_to_write
+from consensus_lab.course.steps.earlier_work import fill_in, filled_in, filler_of
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.first_attempts import can_take_attempt, give_attempt
+from consensus_lab.course.steps.first_stages import opens_with_first_stage
+from consensus_lab.course.steps.own_rules import board_for, live_command, own_boards
+from consensus_lab.course.steps.path import (
+    is_optional,
+    lesson_after,
+    offered_projects,
+    side_lessons,
+    stops_after_project,
+    system_for,
+)
+from consensus_lab.course.steps.searchable import can_search
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.unit_progress import main_exercises
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import Exercise, Lesson, lessons
 from consensus_lab.grading.projects.used_files import companions
@@ -33,26 +49,10 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word, words_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.steps.earlier_work import fill_in, filled_in, filler_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.first_attempts import can_take_attempt, give_attempt
-from consensus_lab.steps.first_stages import opens_with_first_stage
-from consensus_lab.steps.own_rules import board_for, live_command, own_boards
-from consensus_lab.steps.path import (
-    is_optional,
-    lesson_after,
-    offered_projects,
-    side_lessons,
-    stops_after_project,
-    system_for,
-)
-from consensus_lab.steps.searchable import can_search
+from consensus_lab.tui.course.child_commands import run_own_system, workbooks_beside
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.again import in_terminal
 from consensus_lab.tui.screens.single_keys import ReadKey, single_keys
-from consensus_lab.tui.steps.child_commands import run_own_system, workbooks_beside
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.unit_progress import main_exercises
 
 PAUSE = 0.1
 """The seconds between two checks whether the file has changed."""
@@ -755,7 +755,7 @@ class LearnSession:
 
     def _open_harm(self) -> list[str]:
         """Search for a whole run in which the student's rule does harm, and open it. Return the lines to show then."""
-        from consensus_lab.steps.harm import search_for_harm  # It loads the model checker.
+        from consensus_lab.course.steps.harm import search_for_harm  # It loads the model checker.
 
         if self._picture and self._picture.is_whole_run and self._play_command():
             return open_screen(self._play_command(from_start=True))  # The failure's own run shows the harm.

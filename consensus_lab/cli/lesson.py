@@ -13,6 +13,13 @@ import click
 from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.progress_line import ProgressLine
+from consensus_lab.course.steps.checking import problems_of as problems_of_step
+from consensus_lab.course.steps.checking import problems_of_diagram
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.turns.checking import problems_of as problems_of_turn
+from consensus_lab.course.turns.checking import store_missing_runs
+from consensus_lab.course.turns.files import FOLDER, Turn, load_turn, turns_of
+from consensus_lab.course.turns.preview import preview
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.authoring.adopting import adopt
 from consensus_lab.grading.authoring.lesson_check import LessonReport, Problem, check_lesson, incomplete
@@ -25,17 +32,10 @@ from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import all_protocols
-from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
+from consensus_lab.scenarios.plugins.catalogue import all_protocols
+from consensus_lab.scenarios.plugins.descriptor import FILE as DESCRIPTOR
+from consensus_lab.scenarios.plugins.usual_names import spelled_out
 from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.usual_names import spelled_out
-from consensus_lab.steps.checking import problems_of as problems_of_step
-from consensus_lab.steps.checking import problems_of_diagram
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.turns.checking import problems_of as problems_of_turn
-from consensus_lab.turns.checking import store_missing_runs
-from consensus_lab.turns.files import FOLDER, Turn, load_turn, turns_of
-from consensus_lab.turns.preview import preview
 
 
 @group_with_examples("new lesson my-raft", "lesson check 01_my_raft", "lesson turns 01_my_raft")

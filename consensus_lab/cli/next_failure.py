@@ -27,6 +27,10 @@ from consensus_lab.cli.grade_report import (
     survived_lines,
     way_to_see,
 )
+from consensus_lab.course.steps.path import path_lessons
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.unit_progress import is_further, main_exercises
+from consensus_lab.course.work.written import answers_only_in, is_blank
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.pytest_plugin.plain_run import TestedLesson
@@ -34,10 +38,6 @@ from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.steps.path import path_lessons
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.unit_progress import is_further, main_exercises
-from consensus_lab.work.written import answers_only_in, is_blank
 
 SEE_MORE = "To see more: consensus-lab grade {typed}"
 FURTHER_ONES_FAIL = "The tests that pytest counts as failed all belong to further exercises."

@@ -191,7 +191,7 @@ def _is_a_students_folder(folder: Path, inputs: list[Path]) -> bool:
 
 
 def _reads_as_work(path: Path) -> bool:
-    from consensus_lab.work.reader import opened  # This is slow to import, and is rarely needed.
+    from consensus_lab.course.work.reader import opened  # This is slow to import, and is rarely needed.
 
     with suppress(BadInput), opened(path) as work:
         return any(work.lessons)  # The empty name stands for files of no lesson.

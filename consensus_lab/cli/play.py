@@ -20,8 +20,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.catalogue import NoScenario, free_boards
-from consensus_lab.scenarios.descriptor import first_with
+from consensus_lab.scenarios.plugins.catalogue import NoScenario, free_boards
+from consensus_lab.scenarios.plugins.descriptor import first_with
 
 if TYPE_CHECKING:
     from consensus_lab.scenarios.scenario import Scenario

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from consensus_lab.cli.grade_report import exercise_label, number_of
+from consensus_lab.course.work.unit_progress import main_exercises
 from consensus_lab.grading.pytest_plugin.plain_run import TestedLesson
 from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.language.line_breaks import beginning, columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.work.unit_progress import main_exercises
 
 
 class PointsTable:

@@ -23,6 +23,8 @@ from consensus_lab.cli import is_terminal, with_plainer_signs
 from consensus_lab.cli.grade_report import indented, rows_of
 from consensus_lab.cli.next_failure import ShownFailure, failure_to_show, lines_after_a_pass
 from consensus_lab.cli.points_table import PointsTable
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.written import is_blank
 from consensus_lab.grading.grade import LESSON_TESTS
 from consensus_lab.grading.pytest_plugin.plain_run import PlainRun, TestedLesson
 from consensus_lab.grading.reports import lending, without_repeats
@@ -30,8 +32,6 @@ from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import program_to_type, runnable
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.written import is_blank
 
 SCREEN_ROWS = 30
 """The height that we assume if the window's is unknown."""

@@ -14,7 +14,7 @@ from consensus_lab.cli import command_with_examples, exit_on, fail
 from consensus_lab.cli.arguments import COUNT, SCENARIO
 from consensus_lab.cli.report import print_later_output, print_result, print_steps
 from consensus_lab.exit_codes import ExitCode
-from consensus_lab.grading.rerun import files_of_case, rerun, suspect_of, verdict_on
+from consensus_lab.grading.still_fails import files_of_case, rerun, suspect_of, verdict_on
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import LEFT_OUT, Record, read

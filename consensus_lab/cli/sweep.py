@@ -15,10 +15,6 @@ import click
 from consensus_lab.check.engine.select_engine import usable_cores
 from consensus_lab.check.fuzz.fault_profile import refuse_unsimulated
 from consensus_lab.check.wrong_variants import bank
-from consensus_lab.classroom.class_list import Student, author, identify
-from consensus_lab.classroom.feedback_archive import return_addresses
-from consensus_lab.classroom.gradebook import Gradebook, Upload
-from consensus_lab.classroom.submissions import Submissions, downloaded
 from consensus_lab.cli import exit_on, group_with_examples, was_given
 from consensus_lab.cli.arguments import (
     COUNT,
@@ -50,6 +46,21 @@ from consensus_lab.cli.class_grading import (
 from consensus_lab.cli.output_options import OutputFile, json_in_format, text_that_begins
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.cli.report import refuse_a_bool
+from consensus_lab.course.classroom.class_list import Student, author, identify
+from consensus_lab.course.classroom.feedback_archive import return_addresses
+from consensus_lab.course.classroom.gradebook import Gradebook, Upload
+from consensus_lab.course.classroom.submissions import Submissions, downloaded
+from consensus_lab.course.sweep import Engine, Pool, Serial, Sweep, Tally, Work
+from consensus_lab.course.sweep.assigned import by_student
+from consensus_lab.course.sweep.class_page import PageInterrupted, class_page
+from consensus_lab.course.sweep.class_summary import class_lines
+from consensus_lab.course.sweep.feedback import write_feedback, write_feedback_archive
+from consensus_lab.course.sweep.kinds import BOUNDS, common_row
+from consensus_lab.course.sweep.outputs import CSV_ENCODING, Outputs, partial_name, written_together
+from consensus_lab.course.sweep.report import as_csv, as_json, has_score, report_lines
+from consensus_lab.course.sweep.resume import KeptResults
+from consensus_lab.course.sweep.work import Row
+from consensus_lab.course.work.assignments import Assignment
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.credit.other_user import warning
 from consensus_lab.grading.grade import MEMORY, PATIENCE
@@ -58,22 +69,11 @@ from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import in_clauses, language, tr
-from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.scenarios.script_runner import CannotStart, switched_on
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import read_text, whole_number
-from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Tally, Work
-from consensus_lab.sweep.assigned import by_student
-from consensus_lab.sweep.class_page import PageInterrupted, class_page
-from consensus_lab.sweep.class_summary import class_lines
-from consensus_lab.sweep.feedback import write_feedback, write_feedback_archive
-from consensus_lab.sweep.kinds import BOUNDS, common_row
-from consensus_lab.sweep.outputs import CSV_ENCODING, Outputs, partial_name, written_together
-from consensus_lab.sweep.report import as_csv, as_json, has_score, report_lines
-from consensus_lab.sweep.resume import KeptResults
-from consensus_lab.sweep.work import Row
-from consensus_lab.work.assignments import Assignment
 
 MOST_SEEDS = 10_000_000
 JSON_REPORT = json_in_format("consensus-lab-sweep")
@@ -468,7 +468,7 @@ def engine_of(options: dict[str, Any]) -> Engine:
     if uses_tls and not all(tls_files):
         raise BadInput("TLS needs all three of --tls-ca, --tls-cert and --tls-key")
     if scheduler or options["cluster"]:
-        from consensus_lab.sweep.cluster import Certificates, Cluster
+        from consensus_lab.course.sweep.cluster import Certificates, Cluster
 
         certificates = Certificates(*tls_files) if uses_tls else None
         return Cluster(scheduler, workers, certificates)

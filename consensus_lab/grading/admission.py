@@ -2,7 +2,7 @@
 
 A test builds one class alone. A board or a real server combines several classes with the library's, and may give one to
 an object that already exists. Ordinary Python can change its meaning there, so the grader, the boards and the servers
-all ask this module for the remedy. `steps.exercise_code` decides which rules are written.
+all ask this module for the remedy. `course.steps.exercise_code` decides which rules are written.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import NamedTuple
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.descriptor import Protocol, built_in
+from consensus_lab.scenarios.plugins.descriptor import Protocol, built_in
 
 CONSTRUCTING = ("__new__", "__init__", "__post_init__", "__slots__")
 """The members that take effect only when Python builds an object of their class."""

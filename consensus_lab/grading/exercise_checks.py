@@ -27,7 +27,7 @@ from consensus_lab.kernel.python_errors import followed
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.catalogue import words_of
+from consensus_lab.scenarios.plugins.catalogue import words_of
 from consensus_lab.scenarios.script import Beat, ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import CannotStart, Stage, Unmet
 from consensus_lab.sim import Choice, Crash, Drop, Impossible, Pick, RuleFailed, Sync, World, WorldStep, WorldTrace

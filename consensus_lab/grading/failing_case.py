@@ -27,17 +27,17 @@ from consensus_lab.grading.grade import grade, modules_for
 from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
-from consensus_lab.grading.rerun import Verdict, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
 from consensus_lab.grading.runner.child_process import PLUGIN
 from consensus_lab.grading.runner.imports import import_from_source
+from consensus_lab.grading.still_fails import Verdict, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import RAISED, Header, header_for, read
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.catalogue import make_cast
 from consensus_lab.scenarios.debugging import debugged, own_steps, unnoticed
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.time_limit import rule_limit, time_limit
 from consensus_lab.scenarios.user_modules import files_of, load_module

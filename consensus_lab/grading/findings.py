@@ -17,6 +17,9 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from consensus_lab.board.narrator.lines import fitting
+from consensus_lab.board.narrator.steps import sentence
+from consensus_lab.board.narrator.values import Detail, written
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
 from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.kernel import Cast
@@ -24,13 +27,10 @@ from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.trace import NO_RULE, TESTED, Failed
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.narrator.lines import fitting
-from consensus_lab.narrator.steps import sentence
-from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.comparison import Comparison
 from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.catalogue import RECIPE, refuse_unrepeatable
-from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.plugins.catalogue import RECIPE, refuse_unrepeatable
+from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace

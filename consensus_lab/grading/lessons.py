@@ -37,10 +37,10 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.sentences import in_paragraphs, language, tr, translated
 from consensus_lab.migrations.moved_modules import with_present_imports
-from consensus_lab.scenarios.descriptor import gives_way
+from consensus_lab.scenarios.plugins.descriptor import gives_way
+from consensus_lab.scenarios.plugins.usual_names import protocol_called
 from consensus_lab.scenarios.user_files import nearest, read_text
 from consensus_lab.scenarios.user_modules import MODULES, load_module
-from consensus_lab.scenarios.usual_names import protocol_called
 
 PACKAGE = Path(consensus_lab.__file__).parent
 HOMES = (PACKAGE / "_lessons", PACKAGE.parent / "lessons")
@@ -49,9 +49,9 @@ CHINESE = ("README.zh.md", "hints.zh.md")
 """The handouts in Chinese. A lesson may have them, and then a student gets them, too."""
 NOT_PUBLISHED = "Your teacher has not published the solution to {name}."
 PATH = "path.toml"
-"""The file beside the built-in lessons that states the path through them. `steps.path` reads it."""
+"""The file beside the built-in lessons that states the path through them. `course.steps.path` reads it."""
 UNITS = "units"
-"""The folder beside the built-in lessons that groups their steps by chapter. `steps.units` reads it."""
+"""The folder beside the built-in lessons that groups their steps by chapter. `course.steps.units` reads it."""
 
 # These three files are not copied for a student.
 SOLUTIONS = "solution.py"

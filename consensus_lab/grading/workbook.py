@@ -203,8 +203,8 @@ class Workbook:
     #   differences  by exercise: the lines that say where it first acted differently from the library's solution
     #   shortcomings by exercise: the notes with which it passed when it was last graded (see `grading.for_a_note`)
     #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
-    #   ancestors    the checksums of the copies that this one was continued from (see `work.ancestry`)
-    #   origin       a checksum of the path at which the student has last begun to work in it (see `work.known_files`)
+    #   ancestors    the checksums of the copies that this one was continued from (see `course.work.ancestry`)
+    #   origin       a checksum of the path at which the student last began to work in it (`course.work.known_files`)
     #
     # A file that a newer version has written is left as it is, and so is one that cannot be replaced. If the file is
     # damaged, its valid entries still count, and a copy is kept when it is replaced.

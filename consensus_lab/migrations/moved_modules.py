@@ -36,6 +36,8 @@ MOVED = {
     # Answers to lessons 12 and 16, up to 0.12.0
     "zookeeper.simulation": "zookeeper.teaching.simulation",
     "grading.servers": "zookeeper.teaching.exercises.servers",
+    # The file that joins a learner's classes for a saved run, up to 0.12.0
+    "steps.own_rules": "course.steps.own_rules",
 }
 """The present path of each package, module or name that has moved since a stored file imported it.
 

@@ -108,7 +108,7 @@ def _choose_call[T](
         calls.append(RuleCall(node_of(frame), step_number, frame.f_code.co_name))
 
     last_step = step  # the latest step in which the debugger may stop; None means any step
-    blamed = None  # a `narrator.clues.Suspect`, which this layer cannot import
+    blamed = None  # a `board.narrator.clues.Suspect`, which this layer cannot import
     with unnoticed():
         result = _play_and_report_calls(play, is_own, record)
         if step is None:

@@ -15,8 +15,8 @@ from types import ModuleType
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.earlier_stills import in_todays_words
 from consensus_lab.migrations.moved_modules import with_present_imports
-from consensus_lab.scenarios.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
+from consensus_lab.scenarios.plugins.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES
 from consensus_lab.scenarios.releases import (
     STORY_NAME,

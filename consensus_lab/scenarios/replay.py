@@ -19,7 +19,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.migrations import late_lock
 from consensus_lab.migrations.earlier_casts import EARLIER_ATTRIBUTES, EARLIER_CLASSES
-from consensus_lab.scenarios.catalogue import make_cast, words_of
+from consensus_lab.scenarios.plugins.catalogue import make_cast, words_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage, switched_on
 from consensus_lab.scenarios.spacetime import JSON_FORMAT, read_export

@@ -22,15 +22,15 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.migrations import late_lock
 from consensus_lab.presentation.picture import Thought
-from consensus_lab.scenarios.catalogue import (
+from consensus_lab.scenarios.claims import BadClaim
+from consensus_lab.scenarios.narration import Fold, Poll
+from consensus_lab.scenarios.plugins.catalogue import (
     recast,
     refuse_unrepeatable,
     scenario_name,
     scenario_path,
     words_of,
 )
-from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.narration import Fold, Poll
 from consensus_lab.scenarios.releases import current_release, defaults_in, read_release
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_errors import ScriptError

@@ -29,9 +29,9 @@ from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import plain, prose
 from consensus_lab.scenarios import narration
-from consensus_lab.scenarios.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
+from consensus_lab.scenarios.plugins.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios.releases import defaults_in, read_release
 from consensus_lab.scenarios.script_errors import ScriptError as ScriptError
 from consensus_lab.scenarios.script_errors import Unmet

@@ -24,7 +24,7 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.catalogue import (
+from consensus_lab.scenarios.plugins.catalogue import (
     INTERFACES,
     RECIPE,
     NoScenario,
@@ -36,7 +36,7 @@ from consensus_lab.scenarios.catalogue import (
     protocols,
     scenario_path,
 )
-from consensus_lab.scenarios.descriptor import first_with, is_ours
+from consensus_lab.scenarios.plugins.descriptor import first_with, is_ours
 from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in

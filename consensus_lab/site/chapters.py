@@ -5,11 +5,11 @@ from __future__ import annotations
 from functools import cache
 from typing import NamedTuple
 
+from consensus_lab.course.steps.path import Destination, SideTrip, Stop, stops
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import language, tr, translated
 from consensus_lab.site.sources import SOURCES, read_yaml
-from consensus_lab.steps.path import Destination, SideTrip, Stop, stops
-from consensus_lab.steps.units import unit_named
 
 PATHS = ("Build consensus", "Use ZooKeeper")
 """The two halves of the course. Each is a tab of the menu, which is divided into parts that list the chapters."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from html import escape
 
+from consensus_lab.course.steps.path import Destination, Stop, stops
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.chapters import (
@@ -16,7 +17,6 @@ from consensus_lab.site.chapters import (
     title_of_stop,
     title_of_trip,
 )
-from consensus_lab.steps.path import Destination, Stop, stops
 
 
 def half_of_map(*words: str) -> str:

@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import Any
 
 from consensus_lab.board.rules_card import card_anchor, rules_card
+from consensus_lab.course.steps.path import destination_of
+from consensus_lab.course.steps.units import Unit, has_steps
 from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
 from consensus_lab.grading.tasks import CARD, heading_pattern
 from consensus_lab.language.bad_input import BadInput
@@ -19,8 +21,6 @@ from consensus_lab.site.linked_files import with_file_links
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
-from consensus_lab.steps.path import destination_of
-from consensus_lab.steps.units import Unit, has_steps
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""

@@ -16,6 +16,8 @@ from consensus_lab.board.svg.export import export_round
 from consensus_lab.board.tour import Stop as TourStop
 from consensus_lab.board.tour import tour_stops
 from consensus_lab.board.tour_story import TOUR
+from consensus_lab.course.steps.path import SideTrip, Stop, stops
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -30,8 +32,6 @@ from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script
 from consensus_lab.site.page_frame import lessons_in_steps
 from consensus_lab.site.sources import SOURCES, cache_by_language, read_page, read_yaml
 from consensus_lab.site.workbench.escaping import json_attribute
-from consensus_lab.steps.path import SideTrip, Stop, stops
-from consensus_lab.steps.units import unit_named
 
 TOUR_FILE = f"{FOLDER}/{TOUR}"
 SHORT_PATH = re.compile(

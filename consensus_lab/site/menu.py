@@ -6,10 +6,10 @@ import json
 import re
 from collections.abc import Sequence
 
+from consensus_lab.course.steps.units import has_steps
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.lectures import published_lectures, with_lectures
-from consensus_lab.steps.units import has_steps
 
 LESSON_PLACEHOLDER = re.compile(r"^(?P<indent> +)- LESSON(?:S| (?P<name>[\w-]+))\n", re.MULTILINE)
 """Matches a placeholder in the menu: `- LESSON name` for one lesson, or `- LESSONS` for all that have no such line."""

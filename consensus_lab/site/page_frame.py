@@ -20,6 +20,9 @@ from html import escape
 from itertools import pairwise
 from typing import Any
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
@@ -29,9 +32,6 @@ from consensus_lab.site.chapters import above_title, anchor_of_unit, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
 from consensus_lab.site.workbench.step_markers import marker_of, units_on
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import stops
-from consensus_lab.steps.units import unit_named
 
 KEYS = {"minutes", "before", "goals", "summary", "lesson"}
 """A page gets a frame if its front matter has any of these keys."""

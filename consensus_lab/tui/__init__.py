@@ -16,9 +16,9 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
+    from consensus_lab.course.steps.units import Unit
     from consensus_lab.grading.workbook import Workbook
     from consensus_lab.presentation.journey import Journeys
-    from consensus_lab.steps.units import Unit
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.board.lecture import Talk
     from consensus_lab.tui.live import Servers
@@ -52,8 +52,8 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
 
 def _has_built_in_story() -> bool:
     """Our own stories are known to open, so the start page need not try one."""
-    from consensus_lab.scenarios.catalogue import scenario_files
-    from consensus_lab.scenarios.descriptor import is_ours
+    from consensus_lab.scenarios.plugins.catalogue import scenario_files
+    from consensus_lab.scenarios.plugins.descriptor import is_ours
 
     return any(is_ours(name.partition("/")[0]) for name in scenario_files())
 
@@ -68,7 +68,7 @@ def show(session: Session, *, view: str = "board", talk: Talk | None = None) -> 
 
 
 def _show(session: Session | None, view: str, talk: Talk | None, when_shown: Callable[[], None]) -> None:
-    from consensus_lab.steps.preferences import Preferences
+    from consensus_lab.course.steps.preferences import Preferences
     from consensus_lab.tui.app import SteppingApp
 
     preferences = Preferences.of_user()
@@ -83,10 +83,10 @@ def learn(work: list[Workbook] | Unit | None = None) -> None:
 
     Raises BadInput if there are no such steps, and SystemExit if the screen fails.
     """
-    from consensus_lab.steps.preferences import Preferences
+    from consensus_lab.course.steps.preferences import Preferences
     from consensus_lab.tui.app import SteppingApp
+    from consensus_lab.tui.course.entries import walk_for
     from consensus_lab.tui.opening import open_session
-    from consensus_lab.tui.steps.entries import walk_for
 
     app = SteppingApp(open_session(), view="board", preferences=Preferences.of_user(), when_read=gc.freeze)
     if isinstance(work, list) and len(work) > 1:
@@ -108,7 +108,7 @@ def follow(
     # A live board draws often, and a key that follows a picture waits for up to two of Textual's frames. Shorter frames
     # cost nothing while the screen is still. Textual reads this setting when it is imported.
     os.environ.setdefault("TEXTUAL_FPS", "240")
-    from consensus_lab.steps.preferences import Preferences
+    from consensus_lab.course.steps.preferences import Preferences
     from consensus_lab.tui.live import LiveApp
 
     _run(LiveApp(session, journeys, real, warnings, view=view, preferences=Preferences.of_user()))
@@ -166,7 +166,7 @@ def printing_unsaved_rules(app: SteppingApp) -> Iterator[None]:
     finally:
         signal.signal(signal.SIGTERM, usual_handler)
         if app.drafts_at_risk:
-            from consensus_lab.tui.steps.unsaved import unsaved_text
+            from consensus_lab.tui.course.unsaved import unsaved_text
 
             print(unsaved_text(app.drafts_at_risk), file=sys.stderr, flush=True)
 

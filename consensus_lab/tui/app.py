@@ -22,17 +22,17 @@ from textual.theme import Theme
 
 from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.tour_story import TOUR
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.catalogue import scenario_files
-from consensus_lab.scenarios.descriptor import OwnSystem
-from consensus_lab.steps.preferences import Preferences
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.descriptor import OwnSystem
 from consensus_lab.tui.board.sheet import SheetScreen
 from consensus_lab.tui.colours import Colours, colours_of
+from consensus_lab.tui.course import CONTINUE, PREFIX
 from consensus_lab.tui.keys import GROUPS, bindings
-from consensus_lab.tui.playback import Playback
 from consensus_lab.tui.preloading import Preloader
 from consensus_lab.tui.screens.dialog import (
     AskNumber,
@@ -43,8 +43,8 @@ from consensus_lab.tui.screens.dialog import (
     close_dialogs,
 )
 from consensus_lab.tui.screens.help import help_dialog
-from consensus_lab.tui.screens.stepping import SteppingScreen
-from consensus_lab.tui.steps import CONTINUE, PREFIX
+from consensus_lab.tui.step_view.playback import Playback
+from consensus_lab.tui.step_view.screen import SteppingScreen
 from consensus_lab.tui.textual_fixes import KeysInOrder, with_wide_characters
 
 if TYPE_CHECKING:
@@ -55,15 +55,15 @@ if TYPE_CHECKING:
     from consensus_lab.tui.board.model import BoardModel
     from consensus_lab.tui.board.screen import BoardScreen
     from consensus_lab.tui.comparison import Partner
-    from consensus_lab.tui.questions import Question
+    from consensus_lab.tui.course.draft import Draft
+    from consensus_lab.tui.course.progress import Place, Progress
+    from consensus_lab.tui.course.walk import Walk
     from consensus_lab.tui.screens.palette import Command
     from consensus_lab.tui.session import Branch, Session
-    from consensus_lab.tui.steps.draft import Draft
-    from consensus_lab.tui.steps.progress import Place, Progress
-    from consensus_lab.tui.steps.walk import Walk
+    from consensus_lab.tui.step_view.questions import Question
+    from consensus_lab.tui.step_view.view_model import Hidden, ViewModel
+    from consensus_lab.tui.step_view.widgets.pane import Pane
     from consensus_lab.tui.stops import Stop
-    from consensus_lab.tui.view_model import Hidden, ViewModel
-    from consensus_lab.tui.widgets.pane import Pane
 
 THEMES = ("textual-dark", "textual-light", "nord", "solarized-light", "gruvbox", "ansi-dark", "ansi-light")
 """The themes that one key cycles through. The command palette has all of them."""
@@ -132,7 +132,7 @@ class SteppingApp(KeysInOrder):
         return self._make_model(open_session())
 
     def _make_model(self, session: Session) -> ViewModel:
-        from consensus_lab.tui.view_model import ViewModel
+        from consensus_lab.tui.step_view.view_model import ViewModel
 
         self._start_of_model = session.start  # the first world of the branch for which `model` was made
         self.model = ViewModel(session)
@@ -152,7 +152,7 @@ class SteppingApp(KeysInOrder):
     @cached_property
     def progress(self) -> Progress:
         """The learner's progress through the steps of the lessons."""
-        from consensus_lab.tui.steps.progress import Progress  # Playing a story needs no lessons.
+        from consensus_lab.tui.course.progress import Progress  # Playing a story needs no lessons.
 
         return Progress(self.preferences)
 
@@ -374,7 +374,7 @@ class SteppingApp(KeysInOrder):
 
     def _keep_way_to_steps(self) -> None:
         """For a learner, a story is a detour. Escape leads back, and the next start page still offers to continue."""
-        from consensus_lab.tui.steps.entries import walk_for
+        from consensus_lab.tui.course.entries import walk_for
 
         with suppress(BadInput):
             self.walk = walk_for(None, self.progress)
@@ -393,7 +393,7 @@ class SteppingApp(KeysInOrder):
 
     def _open_steps(self, name: str) -> None:
         """Open the lesson or the real system to which a row of the start page leads."""
-        from consensus_lab.tui.steps.entries import place_named, system_named
+        from consensus_lab.tui.course.entries import place_named, system_named
 
         try:
             system = system_named(name)
@@ -411,8 +411,8 @@ class SteppingApp(KeysInOrder):
 
     def enter_lesson(self, place: Place) -> Walk | None:
         """Return the walk that begins at a place. A lesson without steps runs in `learn` instead. Raises BadInput."""
-        from consensus_lab.steps.units import has_steps
-        from consensus_lab.tui.steps.walk import Walk
+        from consensus_lab.course.steps.units import has_steps
+        from consensus_lab.tui.course.walk import Walk
 
         if has_steps(place.lesson):
             return Walk(place, self.progress)
@@ -423,7 +423,7 @@ class SteppingApp(KeysInOrder):
 
     def run_learn(self, lesson: Lesson) -> None:
         """Raises BadInput."""
-        from consensus_lab.tui.steps.child_commands import run_learn
+        from consensus_lab.tui.course.child_commands import run_learn
 
         folders = self.progress.folders
         book = folders.find(lesson)
@@ -433,7 +433,7 @@ class SteppingApp(KeysInOrder):
 
     def run_own_system(self, system: OwnSystem) -> Place | None:
         """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""
-        from consensus_lab.tui.steps.child_commands import run_own_system
+        from consensus_lab.tui.course.child_commands import run_own_system
 
         # The system's own command would have to name each of the learner's files, which the start page finds itself.
         return self._lend_terminal(partial(run_own_system, system, self.progress.folders), ["play"])
@@ -455,7 +455,7 @@ class SteppingApp(KeysInOrder):
         return picked
 
     def show_steps(self, walk: Walk) -> None:
-        from consensus_lab.tui.steps.screen import StepsScreen
+        from consensus_lab.tui.course.screen import StepsScreen
 
         self.walk = None
         self._is_learning = True
@@ -572,7 +572,7 @@ class SteppingApp(KeysInOrder):
 
     def _show_start_page(self, highlighted: str, returns: bool, notice: str = "") -> None:
         from consensus_lab.tui.board.start import StartPage
-        from consensus_lab.tui.steps.entries import path_map
+        from consensus_lab.tui.course.entries import path_map
 
         self.ask(StartPage(highlighted, returns=returns, path=path_map(self.progress), notice=notice), self.open)
 
@@ -714,7 +714,7 @@ class SteppingApp(KeysInOrder):
 
     def action_branches(self) -> None:
         """List the branches of this session, and below them those of each earlier one, under its title."""
-        from consensus_lab.tui.widgets.branches import tree
+        from consensus_lab.tui.step_view.widgets.branches import tree
 
         entries: list[tuple[str, Branch | None]] = list(tree(self.session))
         for earlier in reversed(self.earlier_sessions):
@@ -778,7 +778,7 @@ class SteppingApp(KeysInOrder):
         if not self.drafts_at_risk:
             self._quit()
             return
-        from consensus_lab.tui.steps.unsaved import UnsavedDialog
+        from consensus_lab.tui.course.unsaved import UnsavedDialog
 
         def quit_if_confirmed(is_confirmed: bool) -> None:
             if is_confirmed:
@@ -820,7 +820,7 @@ class SteppingApp(KeysInOrder):
 
         The diagram then marks the steps that caused it. If such marks are showing, this key only removes them.
         """
-        from consensus_lab.tui.questions import questions
+        from consensus_lab.tui.step_view.questions import questions
 
         if self.model.marked:
             self.model.marked = frozenset()
@@ -833,7 +833,7 @@ class SteppingApp(KeysInOrder):
 
     def _answer(self, question: Question) -> None:
         """Answer one of the viewer's "why?" questions: list the steps that caused it, and mark them in the diagram."""
-        from consensus_lab.tui.questions import answer
+        from consensus_lab.tui.step_view.questions import answer
 
         causes = answer(question, self.session)
         self.model.marked = frozenset(step_number for _, step_number in causes)

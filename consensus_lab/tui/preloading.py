@@ -60,13 +60,13 @@ class Preloader:
         """Call this after the first frame. The screens that the user will most likely open are loaded first."""
         if self._app.view == "start":
             # Whatever the user opens needs a board. Importing its parts from the bottom up keeps each job short.
-            self._jobs += _imports("sim", "narrator.rounds", "board.scenes", "board.deck", "board.terminal")
-            self._jobs += [*_imports("tui.board.screen", "tui.view_model"), lambda: self._app.rounds]
+            self._jobs += _imports("sim", "board.narrator.rounds", "board.scenes", "board.deck", "board.terminal")
+            self._jobs += [*_imports("tui.board.screen", "tui.step_view.view_model"), lambda: self._app.rounds]
             # A new user's Enter opens the tour. Reading its story imports its protocol, and then it can be played.
             self._jobs += [*_imports("tui.board.tour"), _read_tour, lambda: self._app.tour_stops]
         if self._app.view in ("start", TOUR):
-            self._jobs += _imports("tui.steps.walk", "tui.steps.screen")
-        self._jobs += _imports("tui.screens.panes")
+            self._jobs += _imports("tui.course.walk", "tui.course.screen")
+        self._jobs += _imports("tui.step_view.panes")
         if self._app.board is not None:
             self._jobs.append(self._app.stepping.build)
         self._jobs += _imports("board.terminal.growing", "tui.board.start", "tui.screens.catalogue")

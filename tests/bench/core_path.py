@@ -13,12 +13,12 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.tour import tour_stops
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.path import path_units
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.path import path_units
-from consensus_lab.tui.steps.panels import Handout
-from consensus_lab.tui.steps.walk import OpenStep
+from consensus_lab.tui.course.panels import Handout
+from consensus_lab.tui.course.walk import OpenStep
 
 
 class Passage(NamedTuple):

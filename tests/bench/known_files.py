@@ -15,11 +15,11 @@ from functools import partial
 from pathlib import Path
 from unittest.mock import patch
 
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.known_files import SETTING, Entry
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.known_files import SETTING, Entry
 from tests.bench.grading import seconds
 
 STUDENTS = 300

@@ -34,8 +34,8 @@ from tests.tui.terminal import Terminal
 LAB = shlex.join([sys.executable, "-m", "consensus_lab"])
 GO_TO_THE_ENDING = """
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.tui.course.progress import ENDING, Place, Progress
 Progress(Preferences.of_user()).visit(Place(find_lesson("06_zab"), ENDING))
 """
 

@@ -19,9 +19,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from statistics import median
 
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.steps.units import LessonStep, unit_named
 from consensus_lab.site.workbench.data import asks_for_a_rule
-from consensus_lab.steps.path import stops
-from consensus_lab.steps.units import LessonStep, unit_named
 from tests.bench.verdicts import Answer, Version, by_warm_process
 from tests.released.history import COMMITS, REPO, source_of
 from tests.site.conftest import look

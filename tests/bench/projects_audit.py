@@ -27,14 +27,14 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
+from consensus_lab.board.narrator.suspects import Suspect
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.reports import Result
-from consensus_lab.grading.rerun import rerun, suspect_of
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import warm_start
-from consensus_lab.narrator.suspects import Suspect
+from consensus_lab.grading.still_fails import rerun, suspect_of
 from consensus_lab.scenarios.replay import load_trace
 
 FOLDER = Path(__file__).parent / "audit"

@@ -28,7 +28,7 @@ from consensus_lab.grading.grade import grade_stages
 from consensus_lab.grading.lessons import PACKAGE, find_lesson
 from consensus_lab.grading.projects.runs import OTHER_SEEDS
 from consensus_lab.grading.reports import Report
-from consensus_lab.grading.rerun import rerun
+from consensus_lab.grading.still_fails import rerun
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.migrations.failure_messages import command_in

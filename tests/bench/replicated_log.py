@@ -27,10 +27,10 @@ from consensus_lab.kernel.trace import read_parameters, write_parameters
 from consensus_lab.net.framing import Frames, Hello, framed, framed_lines
 from consensus_lab.net.host import Host
 from consensus_lab.net.journal import Journal
+from consensus_lab.net.on_tcp.role_main import network_of
 from consensus_lab.net.platforms.event_loop import tune_interpreter
 from consensus_lab.net.ports import HOST, Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
-from consensus_lab.on_tcp.role_main import network_of
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Put, Reply, Request
 from consensus_lab.protocols.zab import application

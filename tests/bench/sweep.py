@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import time
 
-from consensus_lab.sweep import Engine, Pool, Serial, Sweep, Work
-from consensus_lab.sweep.cluster import Cluster
-from consensus_lab.sweep.kinds import common_row
+from consensus_lab.course.sweep import Engine, Pool, Serial, Sweep, Work
+from consensus_lab.course.sweep.cluster import Cluster
+from consensus_lab.course.sweep.kinds import common_row
 
 SEEDS = 4_000
 

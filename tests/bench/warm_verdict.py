@@ -10,9 +10,9 @@ import time
 
 import psutil
 
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.runner import warm_process
-from consensus_lab.work.opening import open_workbook
 
 
 def wait_until_warm(process: psutil.Process) -> float:

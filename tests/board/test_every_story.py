@@ -10,16 +10,16 @@ import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.legend import chips_of, explained
+from consensus_lab.board.narrator import rounds
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.terminal.nodes import as_written, is_in_two_groups
 from consensus_lab.board.terminal.shapes import is_at_stake
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
-from consensus_lab.narrator import rounds
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import PENCIL, Grid, Tree
-from consensus_lab.scenarios.catalogue import protocols, scenario_files
+from consensus_lab.scenarios.plugins.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from tests.board.calm_picture import owes_its_bubble

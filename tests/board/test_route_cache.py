@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.terminal import Size, arrows
 from consensus_lab.board.terminal.picture import draw_scene
-from consensus_lab.steps.replay import story_of
+from consensus_lab.course.steps.replay import story_of
 
 
 @pytest.mark.parametrize("story", ["paxos/duel", "two-phase-commit/ack-lost"])

@@ -5,10 +5,10 @@ from dataclasses import dataclass, replace
 import pytest
 
 from consensus_lab.board.deck import Deck, deck_of, story_narration_of
+from consensus_lab.board.partition_sides import verdicts_of
 from consensus_lab.board.scenes.arrows import MOST_EARLIER, without_backlog
 from consensus_lab.board.slide import Arrow
 from consensus_lab.board.style import default_board, well_formed
-from consensus_lab.board.verdicts import verdicts_of
 from consensus_lab.kernel import CLIENT, Cast, Process, message, upon
 from consensus_lab.kernel.display import Awaited
 from consensus_lab.kernel.quorum import Majority

@@ -18,8 +18,8 @@ from consensus_lab.check.engine.memory import MEGABYTE
 from consensus_lab.check.engine.select_engine import available_cores
 from consensus_lab.cli import main
 from consensus_lab.cli.sweep import search_limits
+from consensus_lab.course.sweep import kinds
 from consensus_lab.protocols import two_phase_commit
-from consensus_lab.sweep import kinds
 
 GIGABYTE = 1_000 * MEGABYTE
 SMALL_SEARCH = "two-phase-commit --cast participants=1 --crashes 1"

@@ -17,10 +17,10 @@ from consensus_lab.check.fuzz import Campaign
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.cli.fuzz import run_campaign
+from consensus_lab.course.sweep import ParallelCampaign
+from consensus_lab.course.sweep.work import Batch, BatchResult, Work
 from consensus_lab.kernel import Process, View
 from consensus_lab.protocols import paxos
-from consensus_lab.sweep import ParallelCampaign
-from consensus_lab.sweep.work import Batch, BatchResult, Work
 
 LIMIT = 3
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work.opening import open_workbooks
+from consensus_lab.course.work.packs import pack_lessons
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.work.opening import open_workbooks
-from consensus_lab.work.packs import pack_lessons
 from tests.cli.test_commands import invoke
 
 PING = find_lesson("00_ping").read("solution.py")

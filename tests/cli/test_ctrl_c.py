@@ -81,7 +81,7 @@ def test_where_python_cannot_raise_it(plan: str, tmp_path: Path) -> None:
     assert is_quiet(done), done.stderr
 
 
-@pytest.mark.parametrize("module", ["consensus_lab.on_tcp.role_main", "consensus_lab.site"])
+@pytest.mark.parametrize("module", ["consensus_lab.net.on_tcp.role_main", "consensus_lab.site"])
 def test_in_the_programs_of_child_processes(module: str, tmp_path: Path) -> None:
     done = interrupted([sys.executable, "-P", "-m", module], PLANS["the first import"], tmp_path)
     assert (is_quiet(done), done.returncode) == (True, 130), done.stderr

@@ -10,6 +10,8 @@ from click import unstyle
 from consensus_lab.cli import grade_report
 from consensus_lab.cli.grade_report import rows_of, short_failure
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.work.opening import open_workbook
+from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import FORMATS, STRICT, Report, Result
@@ -17,8 +19,6 @@ from consensus_lab.grading.stories.questions import Question
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine
-from consensus_lab.work.opening import open_workbook
-from consensus_lab.work.packs import pack
 from consensus_lab.zookeeper.teaching.exercises.stories import ZNODES
 from tests.work.students import found_in
 

@@ -8,8 +8,8 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.course.work.packs import pack_lessons
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.work.packs import pack_lessons
 
 ON_A_FULL_DISK = """
 import resource, signal

@@ -9,8 +9,8 @@ import pytest
 
 from consensus_lab import cli
 from consensus_lab.cli.output_options import OutputFile
+from consensus_lab.course.work.packs import pack_lessons
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.work.packs import pack_lessons
 from tests.cli.test_commands import invoke
 
 SOLUTION = find_lesson("00_ping").read("solution.py")

@@ -17,7 +17,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from consensus_lab.steps.units import unit_named
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.zookeeper.teaching.visit.screen import VISITED, VISITED_RULES
 from tests.compatibility.environments import built_wheel, environment
 from tests.compatibility.test_child_pythons import plant_namesakes

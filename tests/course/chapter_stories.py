@@ -3,9 +3,9 @@
 import re
 from functools import cache
 
+from consensus_lab.course.steps.files import Step
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.site.workbench.step_markers import step_in_marker
-from consensus_lab.steps.files import Step
 
 MARKER = re.compile(r"<!-- (?P<kind>step|trace): (?P<first>\S+) (?P<second>\S+)")
 

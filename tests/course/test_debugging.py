@@ -26,7 +26,7 @@ from consensus_lab.scenarios import debugging
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.printing import Printed
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.widgets.why import _last_step
+from consensus_lab.tui.step_view.widgets.why import _last_step
 from tests.bench.projects_marks import marked
 
 PAGE = Path(__file__).parents[2] / "site/pages/debugging.md"

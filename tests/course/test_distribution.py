@@ -8,7 +8,7 @@ import pytest
 from consensus_lab.check import explore
 from consensus_lab.protocols import clocks
 from consensus_lab.protocols.ping.teaching.widgets import FATES, one_call
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 
 COURSE = Path(__file__).parents[2] / "site"

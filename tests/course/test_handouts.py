@@ -7,6 +7,9 @@ import pytest
 from markdown_it import MarkdownIt
 
 from consensus_lab.board.rules_card import card_file, rules_card
+from consensus_lab.course.steps.units import units
+from consensus_lab.course.work.assignments import name_of
+from consensus_lab.course.work.unit_progress import in_order_of_steps, is_further, main_exercises
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.promises.single_node import SingleNode
@@ -16,13 +19,10 @@ from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols import paxos, zab
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
-from consensus_lab.scenarios.descriptor import descriptors
+from consensus_lab.scenarios.plugins.descriptor import descriptors
 from consensus_lab.site.handouts import RUNS, page, whole_handout
 from consensus_lab.site.workbench.data import described
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, story_in_marker
-from consensus_lab.steps.units import units
-from consensus_lab.work.assignments import name_of
-from consensus_lab.work.unit_progress import in_order_of_steps, is_further, main_exercises
 from consensus_lab.zookeeper.core.log_names import LogNames
 from consensus_lab.zookeeper.teaching.exercises.recipe_checks import clients
 from consensus_lab.zookeeper.teaching.simulation.live_server import LiveServer, Received

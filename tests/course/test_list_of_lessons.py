@@ -7,10 +7,10 @@ from collections.abc import Iterator
 import pytest
 
 from consensus_lab.cli import main
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.work.unit_progress import units_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.steps.path import stops
-from consensus_lab.work.unit_progress import units_of
 from tests.shipped_lessons import LESSONS
 from tests.site.test_build import understand
 

@@ -8,6 +8,9 @@ import yaml
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.path import lesson_after, stops, unit_after
+from consensus_lab.course.steps.units import listed_units, unit_named, units
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import handouts
 from consensus_lab.site.build import SOURCES
@@ -17,9 +20,6 @@ from consensus_lab.site.handouts import number_of
 from consensus_lab.site.menu import with_menu
 from consensus_lab.site.page_frame import lessons_of, opening, pages_before
 from consensus_lab.site.sources import metadata_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import lesson_after, stops, unit_after
-from consensus_lab.steps.units import listed_units, unit_named, units
 from tests.site.menu import pages_in
 
 AFTER_BOTH = "lesson-own-zookeeper"
@@ -130,15 +130,15 @@ def test_a_teachers_lesson_leads_only_to_her_next_one(tmp_path, monkeypatch):
     for name in ("first", "second"):
         assert CliRunner().invoke(main, ["new", "lesson", name]).exit_code == 0
     first, second = find_lesson("01_first"), find_lesson("02_second")
-    monkeypatch.setattr("consensus_lab.steps.path.course", lambda: (first, second, *lessons()))
+    monkeypatch.setattr("consensus_lab.course.steps.path.course", lambda: (first, second, *lessons()))
     assert (lesson_after(first), lesson_after(second)) == (second, None)
 
 
 def test_a_kit_with_some_of_the_lessons_leads_through_those(monkeypatch):
     kit = tuple(map(find_lesson, ["01", "03", "04", "13"]))
     for name in ("lessons", "course"):
-        monkeypatch.setattr(f"consensus_lab.steps.path.{name}", lambda: kit)
-        monkeypatch.setattr(f"consensus_lab.steps.units.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.path.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.units.{name}", lambda: kit)
     assert [lesson_after(lesson) for lesson in kit] == [*kit[1:], None]
     assert not any(stop.system for stop in stops())
 

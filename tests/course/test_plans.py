@@ -12,6 +12,8 @@ import pytest
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import Lecture, load_lecture
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.work.assignments import Assignment
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.chapters import chapters
@@ -19,8 +21,6 @@ from consensus_lab.site.handouts import lessons_by_page
 from consensus_lab.site.lectures import page_of
 from consensus_lab.site.page_frame import opening
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.steps.path import stops
-from consensus_lab.work.assignments import Assignment
 from tests.cli.test_commands import invoke
 from tests.course.chapter_stories import lessons_in, stories_in, turns_in
 from tests.course.test_paths import course, fronts

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.work.opening import open_workbook
 
 ENGLISH_NOTE = r"Exercises? (\d(?: and \d)?) (?:is a|are) warm-up"
 CHINESE_NOTE = r"练习 (\d(?: 和 \d)?) 是热身题"

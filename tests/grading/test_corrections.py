@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from tests.cli.test_commands import invoke
 from tests.grading.test_lesson_files import add, lesson  # noqa: F401 - a fixture
 from tests.shipped_lessons import copy_lessons

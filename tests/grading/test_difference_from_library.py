@@ -19,7 +19,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import (
     CountsMessagesInsteadOfVoters,
     ForgetsTheLock,
 )
-from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, play
 from tests.check.wrong_variants.banks import protocols_with_bank

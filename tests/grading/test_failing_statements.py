@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.autograder import results
+from consensus_lab.course.classroom.autograder import results
+from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pytest_plugin.submission import load_for
 from consensus_lab.grading.workbook import start
 from consensus_lab.site.browser.grading.folders import half_written
-from consensus_lab.steps.methods import method_in, with_method
 from tests.cli.test_commands import invoke
 from tests.grading.test_half_written import FIRST, PING, SECOND, THIRD, solved
 

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.failure import Failure, SavedRun, failure_from_json
 from consensus_lab.grading.findings import Refuted, failure_of
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import Report, Result
-from consensus_lab.grading.rerun import graded_as
+from consensus_lab.grading.still_fails import graded_as
 from consensus_lab.language.catalogue import translations
 from consensus_lab.presentation.comparison import Action, Comparison, Panel
 from consensus_lab.site.browser.grading.verdicts import _renumbered, _with_editors_lines
-from consensus_lab.steps.methods import with_method
 from tests.grading.failures import first_failure_of
 
 COMMIT = "self.conclude(Commit(yes.tx), ctx)"

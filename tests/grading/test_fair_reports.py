@@ -5,12 +5,12 @@ from textwrap import dedent
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.replay import replay
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.replay import replay
 
 pytestmark = pytest.mark.long
 

@@ -11,10 +11,10 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.path import path_units
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.authoring.wrong_answers import WrongAnswer
 from consensus_lab.grading.lessons import SOLUTIONS
-from consensus_lab.steps.path import path_units
 from tests.grading.failures import exercises_with_code, first_failure_of
 
 STEPS = {

@@ -7,11 +7,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.autograder import results
+from consensus_lab.course.classroom.autograder import results
+from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.methods import method_in, with_method
 from tests.cli.test_commands import invoke
 
 PING = find_lesson("ping")

@@ -10,10 +10,10 @@ from pathlib import Path
 import pytest
 
 from consensus_lab import __version__
+from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.authoring import kits, package_files, readiness
 from consensus_lab.grading.lessons import Lesson, lessons
-from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from tests.cli.test_commands import invoke
 from tests.grading.test_kits import grade as run_autograder
 from tests.grading.test_lesson_files import COMPUTED_NAMES, add, lesson  # noqa: F401 - a fixture

@@ -15,11 +15,11 @@ import pytest
 import yaml
 from click.testing import CliRunner
 
-from consensus_lab.classroom.autograder import answers_for, results
 from consensus_lab.cli import main
+from consensus_lab.course.classroom.autograder import answers_for, results
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.authoring import kits, pinning
 from consensus_lab.grading.lessons import CHINESE, FILES, find_lesson, lessons
-from consensus_lab.work.reader import opened
 
 LESSON = find_lesson("00")
 HIDDEN = '''

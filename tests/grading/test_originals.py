@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.methods import is_unwritten
+from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
+from consensus_lab.course.work.written import is_untouched
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.originals import is_only_reworded, original_file
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.methods import is_unwritten
-from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
-from consensus_lab.work.written import is_untouched
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lesson, copy_lessons
 

@@ -11,6 +11,9 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import report_lines
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.steps.harm import search_for_harm
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.own_rules import own_board, own_boards, own_command, parts_of
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.grading.grade import grade
@@ -24,9 +27,6 @@ from consensus_lab.protocols.two_phase_commit.messages import Yes
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.grading.own_runs import board_answer
-from consensus_lab.steps.harm import search_for_harm
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.own_rules import own_board, own_boards, own_command, parts_of
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.failure import FailureScreen

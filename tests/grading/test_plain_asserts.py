@@ -5,12 +5,12 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.authoring.lesson_check import as_shipped, with_solution
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.installation import python_command
-from consensus_lab.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from tests.cli.test_commands import invoke
 from tests.grading.test_lesson_files import add
 from tests.shipped_lessons import copy_lessons

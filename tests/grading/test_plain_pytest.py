@@ -15,12 +15,12 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
+from consensus_lab.course.work.unit_progress import in_order_of_steps
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.work.unit_progress import in_order_of_steps
 from tests.shipped_lessons import copy_lessons
 from tests.work.students import answer
 

@@ -18,7 +18,7 @@ from consensus_lab.protocols.ping.teaching.exercises import requirements as ping
 from consensus_lab.protocols.three_phase_commit.teaching.exercises import requirements as three_phase_commit
 from consensus_lab.protocols.two_phase_commit.teaching.exercises import requirements as two_phase_commit
 from consensus_lab.protocols.zab.teaching.exercises import requirements as zab
-from consensus_lab.scenarios.catalogue import make_cast
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.user_files import BadCast
 from consensus_lab.scenarios.user_modules import load_module

@@ -11,6 +11,7 @@ import pytest
 
 from consensus_lab.check.engine.freeze import Unfreezable, freeze_message
 from consensus_lab.cli.grade_report import report_lines
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
@@ -18,7 +19,6 @@ from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.python_errors import error_text, explained
 from consensus_lab.protocols.ping.messages import Request
-from consensus_lab.steps.methods import with_method
 from tests.grading.failures import first_failure_of
 from tests.grading.lessons import UNWRITTEN, started
 

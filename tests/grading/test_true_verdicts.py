@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.election.cast import cast as election_cast
 from consensus_lab.protocols.election.messages import Notification, State
 from consensus_lab.protocols.election.teaching.words.thoughts import reaction
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import with_method
 from tests.grading.failures import Failure, first_failure_of
 
 

@@ -4,12 +4,12 @@ import re
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.harm import _tests_with_whole_runs
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.searchable import can_search
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.tasks import RECIPE_LIMITS, available_calls, task_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.harm import _tests_with_whole_runs
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.searchable import can_search
 from tests.grading.failures import first_failure_of
 
 LESSONS = [lesson for lesson in lessons() if "07" <= lesson.name[:2] <= "16"]

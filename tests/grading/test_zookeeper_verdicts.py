@@ -4,10 +4,10 @@ import re
 
 import pytest
 
+from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pictures.failures import taught_in
 from consensus_lab.grading.pictures.rows import first_sentence
-from consensus_lab.steps.methods import method_in, with_method
 from tests.grading.failures import Failure, first_failure, first_failure_of, wrong_rules
 
 FORWARD = "ctx.send(self.leader, request, eager=True)"

@@ -12,10 +12,11 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.board.narrator.values import written
 from consensus_lab.check import explore
 from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.fuzz import Campaign
-from consensus_lab.check.fuzz.scene import bytes_in, opened_fields
+from consensus_lab.check.fuzz.search_state import bytes_in, opened_fields
 from consensus_lab.check.lint.trial import try_out
 from consensus_lab.check.symmetry import renamed
 from consensus_lab.kernel import Cast, Process, invariant, message, upon
@@ -24,7 +25,6 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.freezing import freeze_state
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.state import UnsupportedState
-from consensus_lab.narrator.values import written
 from consensus_lab.sim import Submit, World
 
 

@@ -13,7 +13,7 @@ from consensus_lab.language import command_lines
 from consensus_lab.language.escaping import guard_streams
 from consensus_lab.language.typed_commands import program_to_type, runnable
 from consensus_lab.tui.board.sheet import Sheet
-from consensus_lab.tui.steps.prose import prose
+from consensus_lab.tui.course.prose import prose
 
 NEARBY = ".venv/bin/consensus-lab"
 

@@ -11,8 +11,8 @@ from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import Segment, load_lecture
 from consensus_lab.board.lectures.runs import SlideRun, questions, request_of, runs_of
 from consensus_lab.board.rules_card import plain
+from consensus_lab.course.turns.slides import TurnSlide, turns_in
 from consensus_lab.tui.board.lecture_pages import pages_of
-from consensus_lab.turns.slides import TurnSlide, turns_in
 
 WORDS_PER_MINUTE = 130
 SECONDS_PER_SCREEN = 10

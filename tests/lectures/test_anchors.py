@@ -8,10 +8,10 @@ import pytest
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.lectures.runs import notes, runs_of
+from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.migrations.lecture_anchors import TABLE, released_anchors
 from consensus_lab.site.lectures import quoted, with_released_anchors
-from consensus_lab.turns.slides import turns_in
 
 RELEASED = list(dict.fromkeys(re.findall(r"(?m)^lecture/\S+", TABLE.read_text("utf-8"))))
 

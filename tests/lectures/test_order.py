@@ -7,9 +7,9 @@ import pytest
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.lectures.runs import runs_of
+from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.turns.slides import turns_in
 
 
 def line_in(deck: Deck) -> list[str]:

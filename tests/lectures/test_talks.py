@@ -11,12 +11,12 @@ from consensus_lab.board.lectures.runs import notes, questions, runs_of, warning
 from consensus_lab.board.prepared_what_ifs import play_what_if
 from consensus_lab.board.terminal import draw
 from consensus_lab.cli.new import filled
+from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.descriptor import PACKAGE
+from consensus_lab.scenarios.plugins.descriptor import PACKAGE
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.tui.board.lecture_pages import pages_of
 from consensus_lab.tui.opening import open_session
-from consensus_lab.turns.slides import turns_in
 from tests.tui.screens import nothing_is_ready, on_screen, running, screen_text
 from tests.tui.test_board_screen import SMALL, burst
 

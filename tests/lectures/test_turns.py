@@ -6,13 +6,13 @@ import pytest
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import in_present_format, load_lecture, read_lecture
+from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, current_release
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.board.lecture_turn import turn_sheet
 from consensus_lab.tui.opening import open_session
-from consensus_lab.turns.slides import turns_in
 from tests.lectures.test_talks import press
 from tests.released import story_survey
 from tests.steps.own_lesson import invoke

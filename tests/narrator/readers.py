@@ -4,11 +4,11 @@ import io
 import re
 from contextlib import redirect_stdout
 
+from consensus_lab.board.narrator.runs import RunNarration
+from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.cli.report import print_result, print_steps
 from consensus_lab.grading.findings import trail
 from consensus_lab.kernel.display import message_text
-from consensus_lab.narrator.runs import RunNarration
-from consensus_lab.narrator.steps import sentence
 from consensus_lab.scenarios.spacetime import export
 
 RAW = re.compile(r"\b(Zxid|Ballot)\(|\bTxn\(zxid|[(=]\w+\(\w+=")

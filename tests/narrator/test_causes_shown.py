@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board.narrator.lines import WIDTH, Line, Weight, within
 from consensus_lab.check.fuzz.counterexample import LINES, Counterexample
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.rerun import rerun
+from consensus_lab.grading.still_fails import rerun
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.narrator.lines import WIDTH, Line, Weight, within
 from consensus_lab.scenarios.targets import cast_of
 from tests.bench import unseen_bugs
 

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board.narrator.origins import Origins
+from consensus_lab.board.narrator.suspects import suspect_in
 from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pictures.counterexamples import picture_of_counterexample
 from consensus_lab.grading.projects.runs import survives, survives_script
 from consensus_lab.kernel import Cast, Process, Recovered, Start, invariant, message, upon
-from consensus_lab.narrator.origins import Origins
-from consensus_lab.narrator.suspects import suspect_in
 from consensus_lab.protocols.atomic_commit import Abort, Commit, cast
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import Crash, Recover, World

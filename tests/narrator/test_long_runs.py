@@ -2,8 +2,8 @@
 
 from unittest.mock import patch
 
+from consensus_lab.board.narrator.runs import RunNarration
 from consensus_lab.kernel.failure import leads
-from consensus_lab.narrator.runs import RunNarration
 from consensus_lab.protocols.replicated_log.cast import cast
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
@@ -18,6 +18,6 @@ def test_a_report_asks_who_leads_only_a_few_times_for_each_step():
     assert leads(steps[-1].world.processes["s1"])
     assert len(steps) > 200
 
-    with patch("consensus_lab.narrator.runs.leads", wraps=leads) as asked:
+    with patch("consensus_lab.board.narrator.runs.leads", wraps=leads) as asked:
         RunNarration(start, steps).lines()
     assert asked.call_count < 10 * len(steps)

@@ -5,6 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.board.narrator.lines import WIDTH, Line, Weight, with_second_lines
+from consensus_lab.board.narrator.origins import Origins
+from consensus_lab.board.narrator.runs import RunNarration
 from consensus_lab.check.fuzz.campaign import Campaign
 from consensus_lab.check.fuzz.counterexample import LINES, Counterexample
 from consensus_lab.check.fuzz.plots import Wait
@@ -15,9 +18,6 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.grading.projects.runs import survives_script
-from consensus_lab.narrator.lines import WIDTH, Line, Weight, with_second_lines
-from consensus_lab.narrator.origins import Origins
-from consensus_lab.narrator.runs import RunNarration
 from consensus_lab.protocols.replicated_log.cast import cast
 from consensus_lab.protocols.replicated_log.client import Burst
 from consensus_lab.protocols.replicated_log.teaching import store_cast

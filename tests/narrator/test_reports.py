@@ -6,19 +6,19 @@ from contextlib import suppress
 import pytest
 from click.testing import CliRunner
 
+from consensus_lab.board.narrator.events import happening
+from consensus_lab.board.narrator.runs import RunNarration
+from consensus_lab.board.narrator.steps import sentence
+from consensus_lab.board.narrator.values import written
 from consensus_lab.check.fuzz.counterexample import LINES, Counterexample
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.cli import main
 from consensus_lab.kernel import message
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.narrator.events import happening
-from consensus_lab.narrator.runs import RunNarration
-from consensus_lab.narrator.steps import sentence
-from consensus_lab.narrator.values import written
 from consensus_lab.protocols.paxos.messages import Accept, Ballot, Promise
 from consensus_lab.protocols.zab import messages as zab
-from consensus_lab.scenarios.catalogue import protocol, words_of
+from consensus_lab.scenarios.plugins.catalogue import protocol, words_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage

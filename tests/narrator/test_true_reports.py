@@ -8,12 +8,12 @@ from unittest.mock import patch
 
 import pytest
 
+from consensus_lab.board.narrator.events import content_of
 from consensus_lab.check.fuzz.counterexample import Counterexample
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.kernel import Address, Process, Recovered, Send, Start, message, upon
-from consensus_lab.narrator.events import content_of
 from consensus_lab.protocols.atomic_commit import Abort, Begin, Commit
 from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import Crash, Deliver, Drop, Fire, Recover, Submit

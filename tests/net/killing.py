@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.net.events import Event, Report, silent
-from consensus_lab.on_tcp.cluster import Cluster
+from consensus_lab.net.on_tcp.cluster import Cluster
 
 
 class KillingCluster(Cluster):

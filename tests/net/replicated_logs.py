@@ -8,7 +8,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.net.events import Answered, Decided, Event, Ran
-from consensus_lab.on_tcp.cluster import KnownDecisions
+from consensus_lab.net.on_tcp.cluster import KnownDecisions
 from consensus_lab.protocols import multi_paxos, zab
 from consensus_lab.protocols.multi_paxos.messages import Call, Chosen, Put, Request, Returned
 from consensus_lab.protocols.zab import application

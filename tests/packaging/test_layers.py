@@ -13,8 +13,9 @@ from tests.conftest import REPO
 pytestmark = pytest.mark.long
 
 LAYERS = (
-    *("exit_codes", "kernel", "presentation", "sim", "scenarios", "narrator", "net", "check", "board", "on_tcp"),
-    *("grading", "problems", "work", "classroom", "sweep", "tui", "site", "site/browser", "cli", "migrations"),
+    *("exit_codes", "kernel", "presentation", "sim", "scenarios", "net", "board", "check", "grading", "problems"),
+    *("course", "course/turns", "course/steps", "course/work", "course/classroom", "course/sweep"),
+    *("tui", "site", "site/browser", "cli", "migrations"),
     *("protocols", "protocols/replicated_log", "protocols/atomic_commit"),
     *("protocols/paxos", "protocols/paxos/teaching", "zookeeper"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "serve", "connect")),
@@ -70,6 +71,7 @@ FORBIDDEN = [
     ("protocols/replicated_log", "from .. import paxos", "replicated_log is not allowed to import"),
     ("zookeeper/serve", "from .. import teaching", "serve is not allowed to import consensus_lab.zookeeper.teaching"),
     ("tui", "from .. import cli", "consensus_lab.tui is not allowed to import consensus_lab.cli"),
+    ("course/steps", "from .. import work", "steps is not allowed to import consensus_lab.course.work"),
     ("cli", "from ..site import browser", "Only the site imports its code for the browser BROKEN"),
     ("tui", "from .. import migrations", "Only the readers of stored files import the migrations BROKEN"),
     ("attic", "from .. import kernel", "not listed as layers: - consensus_lab.attic"),

@@ -13,17 +13,17 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.board.lectures.reading import read_lecture
-from consensus_lab.classroom.class_list import read_class_list
-from consensus_lab.classroom.gradebook import Gradebook
 from consensus_lab.cli.new import filled
+from consensus_lab.course.classroom.class_list import read_class_list
+from consensus_lab.course.classroom.gradebook import Gradebook
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import Moment, moment_of
+from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
 from consensus_lab.scenarios.user_files import decoded
-from consensus_lab.steps.files import steps_of
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import Moment, moment_of
-from consensus_lab.turns.outcomes import outcome_of
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting

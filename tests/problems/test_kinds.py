@@ -9,17 +9,17 @@ from random import Random
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.course.steps.path import stops
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.problems import catalogue
 from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, problems_of, warm_up
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, Problem
-from consensus_lab.scenarios.catalogue import protocols
+from consensus_lab.scenarios.plugins.catalogue import protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.site.tables import problem_table
-from consensus_lab.steps.path import stops
 from consensus_lab.zookeeper.teaching.problems import _firing, _succeeding
 from tests.problems import solvers
 

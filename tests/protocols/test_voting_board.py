@@ -1,11 +1,11 @@
 """What the board of the attempts before Paxos shows."""
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.course.steps.rerun import rerun
 from consensus_lab.protocols import voting
 from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer
-from consensus_lab.scenarios.catalogue import part_of
+from consensus_lab.scenarios.plugins.catalogue import part_of
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.steps.rerun import rerun
 
 
 def story(name):

@@ -11,9 +11,9 @@ from markdown.extensions.toc import slugify
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.lectures.reading import load_lecture
 from consensus_lab.board.lectures.runs import notes, runs_of
+from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.catalogue import languages, speaking
 from consensus_lab.site.lectures import quoted
-from consensus_lab.turns.slides import turns_in
 
 
 def rows_of(name: str) -> list[str]:

@@ -9,41 +9,51 @@ import json
 import sys
 import tomllib
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-import consensus_lab
 from consensus_lab.board.deck import deck_of
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.catalogue import languages, speaking
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.catalogue import protocol, protocols, scenario_files, scenario_name
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.scenario import Performance, load_scenario
+
+
+def first_module(*names: str) -> Any:
+    """The first of these modules that the release has, or None."""
+    for name in names:
+        with suppress(ModuleNotFoundError):
+            return importlib.import_module(f"consensus_lab.{name}")
+    return None
+
+
+CATALOGUE = first_module("scenarios.plugins.catalogue", "scenarios.catalogue")  # Both have moved after 0.12.0.
+TURN_FILES = first_module("course.turns.files", "turns.files")  # There have been turns since 0.7.0.
 
 
 def survey() -> dict[str, Any]:
     stories = {}
     sentences: set[str] = set()
-    for name, path in scenario_files().items():
+    for name, path in CATALOGUE.scenario_files().items():
         performance = load_scenario(name).perform()
         stories[name] = story(path, performance)
         sentences.update(narration(performance))
         sentences.update(texts_in(tomllib.loads(stories[name]["still"])))
-    has_turns = Path(consensus_lab.__file__).with_name("turns").is_dir()  # since 0.7.0
     boards = {name: board(name) for name in board_names()}
     sentences.update(each["title"] for each in boards.values())
     return {
-        **({"turns": turns()} if has_turns else {}),
+        **({"turns": turns()} if TURN_FILES else {}),
         "stories": stories,
         "boards": boards,
-        "defaults": {name: defaults(name) for name in protocols()},
+        "defaults": {name: defaults(name) for name in CATALOGUE.protocols()},
         "translations": {code: translations(sentences, code) for code in languages() if code != "en"},
     }
 
 
 def story(path: Path, performance: Performance) -> dict[str, Any]:
-    still = path.parent.parent / "stills" / f"{scenario_name(path)}.toml"
+    still = path.parent.parent / "stills" / f"{CATALOGUE.scenario_name(path)}.toml"
     return {
         "file": path.name,
         "text": path.read_text("utf-8"),
@@ -77,11 +87,10 @@ def texts_in(value: object) -> Iterator[str]:
 
 def turns() -> dict[str, list[str]]:
     """The names of the moves of each turn, in their order. A star marks the protocol's move."""
-    files = importlib.import_module("consensus_lab.turns.files")
     moves_by_turn = {}
-    for protocol_name in protocols():
-        for name in files.turns_of(protocol_name):
-            moves = files.load_turn(name).moves
+    for protocol_name in CATALOGUE.protocols():
+        for name in TURN_FILES.turns_of(protocol_name):
+            moves = TURN_FILES.load_turn(name).moves
             moves_by_turn[name] = [f"*{move.name}" if move.is_protocols else move.name for move in moves]
     return moves_by_turn
 
@@ -101,7 +110,7 @@ def board(name: str) -> dict[str, Any]:
 
 
 def defaults(name: str) -> dict[str, str]:
-    parameters = inspect.signature(protocol(name).cast).parameters
+    parameters = inspect.signature(CATALOGUE.protocol(name).cast).parameters
     return dict(cast_words({word: parameter.default for word, parameter in parameters.items()}))
 
 

@@ -6,10 +6,10 @@ from textwrap import dedent
 
 import pytest
 
+from consensus_lab.course.steps.exercise_code import ExerciseCode
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import is_as_given, is_unwritten, with_method
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.steps.exercise_code import ExerciseCode
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import is_as_given, is_unwritten, with_method
 from tests.released.history import COMMITS, LAST_RELEASE, releases_since, source_of
 
 pytestmark = pytest.mark.long

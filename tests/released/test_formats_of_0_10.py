@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.work.reader import opened
 from tests.cli.test_commands import invoke
 
 STORED = Path(__file__).parent / "0.10.0"

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn import unpack_archive
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.preferences import Preferences
 from tests.cli.test_commands import invoke
 from tests.conftest import REPO
 from tests.shipped_lessons import copy_lesson

@@ -15,13 +15,13 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.cli.grade_report import _own_board_lines
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.opening import open_workbook
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.written import answers_only_in
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.opening import open_workbook
-from consensus_lab.work.reader import opened
-from consensus_lab.work.written import answers_only_in
 from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 from tests.cli.test_commands import invoke
 from tests.released.history import COMMITS, source_of

@@ -11,16 +11,16 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.lectures.reading import load_lecture
+from consensus_lab.course.steps.checking import problems_of
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import LessonStep
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.slides import TurnSlide, turns_in
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.steps.checking import problems_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import LessonStep
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.tui.steps.progress import Place, Progress
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.slides import TurnSlide, turns_in
+from consensus_lab.tui.course.draft import Draft
+from consensus_lab.tui.course.progress import Place, Progress
 from tests.cli.test_commands import invoke
 
 RELEASE = "0.7.0"

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import unit_named
+from consensus_lab.course.work.assignments import Assignment
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import unit_named
 from consensus_lab.tui.board.path_picture import BEGUN, DONE
-from consensus_lab.tui.steps import PREFIX
-from consensus_lab.tui.steps.entries import path_map
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress
-from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.reader import opened
+from consensus_lab.tui.course import PREFIX
+from consensus_lab.tui.course.entries import path_map
+from consensus_lab.tui.course.progress import ENDING, Place, Progress
 from tests.cli.test_commands import invoke
 
 STORED = Path(__file__).parent / "0.9.0"

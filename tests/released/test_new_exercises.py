@@ -10,14 +10,14 @@ from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.sweep.kinds import grade_submission
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.credit.signed_log import orders_for
 from consensus_lab.grading.exercise_text import class_block, with_exercise_of
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.reports import FORMATS
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.sweep.kinds import grade_submission
-from consensus_lab.work.opening import open_workbook
 
 FINISHED = Path(__file__).parent / "0.1.0" / "finished_lesson"
 NEW = "CampaigningAdversary"

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.pytest_plugin.plain_run import DIFFERS, IN_THIS_PROCESS, NOT_IN_THE_LESSON, STOPPED
 from consensus_lab.grading.reports import own
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.work.opening import open_workbook
 
 pytestmark = pytest.mark.long
 

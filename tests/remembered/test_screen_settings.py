@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from textual.theme import BUILTIN_THEMES
 
-from consensus_lab.steps.preferences import Preferences
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.colours import Colours
 from tests.remembered.damage import DAMAGE, ENCODINGS, damage, forbid_writing, is_kept, save_again

@@ -9,14 +9,14 @@ import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
+from consensus_lab.course.work.packs import ABOUT, FORMAT, ONE_LESSON, answers_in
+from consensus_lab.course.work.taking import take_answers
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import portable_text, python_source, python_text, read_text
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.work.packs import ABOUT, FORMAT, ONE_LESSON, answers_in
-from consensus_lab.work.taking import take_answers
 from tests.cli.test_commands import invoke
 from tests.work.students import found_in
 

@@ -11,8 +11,8 @@ import polib
 
 import consensus_lab
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages
-from consensus_lab.scenarios.catalogue import protocols
-from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.scenarios.plugins.descriptor import built_in
 from tests.sentences.english import (
     Sentence,
     of_boards,
@@ -47,7 +47,7 @@ AREAS: dict[str, Callable[[], Iterable[Sentence]]] = {
     "player": of_player,
     "site": of_site,
     "excerpts": of_excerpts,
-    "grader": partial(of_code, "grading", "migrations", "steps", "turns", "work"),
+    "grader": partial(of_code, "grading", "migrations", "course/steps", "course/turns", "course/work"),
 }
 """The files of a language, and where their sentences come from."""
 

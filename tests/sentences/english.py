@@ -19,6 +19,10 @@ from consensus_lab.check.fuzz import KINDS as KINDS_OF_FAULTS
 from consensus_lab.check.linearizability.service import linearizable
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.cli.grade_report import VERDICTS
+from consensus_lab.course.steps.files import Diagram, steps_of
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.steps.units import listed_units
+from consensus_lab.course.turns.files import load_turn, turns_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pytest_plugin.items import sentence_of
 from consensus_lab.grading.stories.questions import stories_of
@@ -28,25 +32,21 @@ from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.typed_text import key_of, prose
 from consensus_lab.protocols import atomic_commit, replicated_log
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
-from consensus_lab.scenarios.catalogue import protocol, scenario_files
-from consensus_lab.scenarios.descriptor import built_in, descriptor
 from consensus_lab.scenarios.narration import read_goals, read_poll
+from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
+from consensus_lab.scenarios.plugins.descriptor import built_in, descriptor
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import read_beats
 from consensus_lab.scenarios.script_header import PROSE, header_of
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site.downloads import Role, role_of
 from consensus_lab.site.widgets import Widget
-from consensus_lab.steps.files import Diagram, steps_of
-from consensus_lab.steps.path import stops
-from consensus_lab.steps.units import listed_units
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.keys import BOARD_GROUPS, GROUPS, LECTURE_GROUPS, SHOW_GROUPS, START_GROUPS, TOUR_GROUPS
-from consensus_lab.tui.next_steps import GROUPS as STEP_GROUPS
 from consensus_lab.tui.screens.reports import SIGNS
 from consensus_lab.tui.screens.settings import VERBS
-from consensus_lab.tui.widgets.space_time import STATUS_SIGNS
-from consensus_lab.turns.files import load_turn, turns_of
+from consensus_lab.tui.step_view.next_steps import GROUPS as STEP_GROUPS
+from consensus_lab.tui.step_view.widgets.space_time import STATUS_SIGNS
 from consensus_lab.zookeeper.teaching import client_reference
 from consensus_lab.zookeeper.teaching.explained import WITHOUT_NUMBER
 from consensus_lab.zookeeper.teaching.own_server.parts import LOCK, LOCK_PARTS
@@ -462,7 +462,7 @@ def _of_zookeeper() -> Iterator[Sentence]:
 
 def of_boards() -> Iterator[Sentence]:
     """What the board says of any protocol, and what several protocols share."""
-    yield from of_code("board", "narrator", "protocols")
+    yield from of_code("board", "protocols")
     yield from (Sentence(name, "the name of a round") for name in ROUND_NAMES)
 
 
@@ -482,7 +482,7 @@ def of_checker() -> Iterator[Sentence]:
     for label in ("claim:", "bound:", "searched:", "at risk:", "ended by:", "walks:", "growing:"):
         yield Sentence(label, "the label of a line")
     yield from (Sentence(said, "a verdict") for said in VERDICTS_OF_SEARCHES)
-    yield from of_code("check", "classroom", "sweep")
+    yield from of_code("check", "course/classroom", "course/sweep")
     yield from _of_claims((ANSWERED, linearizable), "a claim of a service")
     yield from (Sentence(said, "why a claim of a service fails") for said in (*OF_SERVICES, *OF_COMMIT))
     for label in (
@@ -538,7 +538,7 @@ def of_screen() -> Iterator[Sentence]:
 
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
-    yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "on_tcp", "language")
+    yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "net/on_tcp", "language")
     late_lock = PACKAGE / "migrations" / "late_lock.py"
     yield from _of_file(late_lock, _said_in(late_lock))
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())

@@ -12,8 +12,9 @@ import click
 import pytest
 
 from consensus_lab import cli as command_line
+from consensus_lab.course.steps.path import stops
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.build import SOURCES, build, unindent_menus
 from consensus_lab.site.cache.parts import make
 from consensus_lab.site.edition import Edition
@@ -22,7 +23,6 @@ from consensus_lab.site.pages import expand
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.output_folder import MARK
 from consensus_lab.site.sources import BuildFailed, metadata_of
-from consensus_lab.steps.path import stops
 from tests.conftest import REPO
 
 pytestmark = pytest.mark.long

@@ -18,7 +18,7 @@ from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.two_phase_commit import coordinator, messages, participant
 from consensus_lab.protocols.two_phase_commit.messages import State
 from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import AbortsAfterACrash
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import figure, figure_files, file_stem, performed, scenario_list

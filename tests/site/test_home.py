@@ -12,12 +12,12 @@ from selenium.webdriver.support.ui import WebDriverWait
 
 from consensus_lab.board import tour
 from consensus_lab.board.svg import svg
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.units import has_steps, unit_named
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.protocols.zab.teaching.cluster_figure import DEPTH, cluster_figure
 from consensus_lab.site.page_frame import closing
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.units import has_steps, unit_named
 from tests.board.svg.reading import Reading
 from tests.conftest import REPO
 from tests.patience import PATIENCE

@@ -5,14 +5,14 @@ from itertools import pairwise
 
 import pytest
 
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.steps.units import has_steps
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.site import handouts, home
 from consensus_lab.site.chapters import PATHS, address_of, chapters, is_later_unit
 from consensus_lab.site.course_map import half_of_map
 from consensus_lab.site.page_frame import framed
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.steps.path import stops
-from consensus_lab.steps.units import has_steps
 
 FOLDERS = ("pages", "zh")
 STEP = "<!-- step: three-phase-commit decide-alone -->"
@@ -74,8 +74,8 @@ def test_every_lesson_that_the_map_leaves_out_has_its_steps_in_a_chapter():
 def test_the_map_of_a_kit_has_only_its_lessons_and_ends_with_the_last(monkeypatch):
     kit = tuple(map(find_lesson, ["01", "03", "20"]))
     for name in ("lessons", "course"):
-        monkeypatch.setattr(f"consensus_lab.steps.path.{name}", lambda: kit)
-        monkeypatch.setattr(f"consensus_lab.steps.units.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.path.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.units.{name}", lambda: kit)
     first, second = map(half_of_map, PATHS)
     assert list(stops_on(first + second).values()) == ["The tour", "Two-phase commit", "Paxos"]
     assert re.findall(r"lesson-[\w-]+", first + second) == ["lesson-commit"]

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.protocols.two_phase_commit.teaching.concurrency_sets import concurrency_table, structure
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.pages import expand
 
 pytestmark = pytest.mark.long

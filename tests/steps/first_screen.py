@@ -1,8 +1,8 @@
 """What a learner must see without scrolling when a rule fails in a window of 100x30."""
 
+from consensus_lab.course.steps.path import path_units
 from consensus_lab.grading.reports import Result
-from consensus_lab.steps.path import path_units
-from consensus_lab.tui.steps.writing import LOWEST_EDITOR
+from consensus_lab.tui.course.writing import LOWEST_EDITOR
 
 STARTING_RULES = {
     f"{lesson.short}/{step.name}": (lesson, step) for unit in path_units() for lesson, step in unit.main if step.start

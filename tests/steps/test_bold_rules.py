@@ -8,11 +8,11 @@ from textwrap import indent
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import with_method
 
 STEPS = {
     f"{lesson.short}/{step.name}": (lesson, step)

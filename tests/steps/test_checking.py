@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps import checking
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.turns import adversary, search
+from consensus_lab.course.turns.checking import problems_of, store_missing_runs
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.authoring.lesson_check import LessonReport
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.steps import checking
-from consensus_lab.steps.files import steps_of
-from consensus_lab.turns import adversary, search
-from consensus_lab.turns.checking import problems_of, store_missing_runs
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.outcomes import outcome_of
 from tests.steps.own_lesson import TURN, edit, invoke
 
 pytestmark = pytest.mark.long

@@ -10,6 +10,11 @@ from typing import NamedTuple
 import pytest
 from bs4 import BeautifulSoup
 
+from consensus_lab.course.steps.checking import problems_of_diagram
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import rules_on, unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel.context import Send
@@ -20,14 +25,9 @@ from consensus_lab.scenarios.scenario import from_text
 from consensus_lab.sim import Deliver, World
 from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.workbench.step_html import ending_html
-from consensus_lab.steps.checking import problems_of_diagram
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import rules_on, unit_named
-from consensus_lab.tui.steps.pages import diagram_page
-from consensus_lab.tui.steps.progress import Place, Progress
-from consensus_lab.tui.steps.walk import Part, Walk
+from consensus_lab.tui.course.pages import diagram_page
+from consensus_lab.tui.course.progress import Place, Progress
+from consensus_lab.tui.course.walk import Part, Walk
 
 ZAB = find_lesson("06_zab")
 ARROWS = steps_of(ZAB).diagram.arrow

@@ -7,16 +7,16 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import Step, Steps, steps_of
+from consensus_lab.course.steps.replay import replay
+from consensus_lab.course.turns.checking import store_missing_runs
+from consensus_lab.course.turns.file_format import FORMAT
+from consensus_lab.course.turns.files import Move, Turn, load_turn
+from consensus_lab.course.turns.slides import TurnSlide
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of
 from consensus_lab.scenarios import scenario
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.site.laboratory import _archived_stories_for
-from consensus_lab.steps.files import Step, Steps, steps_of
-from consensus_lab.steps.replay import replay
-from consensus_lab.turns.checking import store_missing_runs
-from consensus_lab.turns.file_format import FORMAT
-from consensus_lab.turns.files import Move, Turn, load_turn
-from consensus_lab.turns.slides import TurnSlide
 from tests.steps.own_lesson import TURN, edit, invoke
 
 OLD_COPY = Path(__file__).parents[1] / "released" / "0.7.0" / "01_two_phase_commit"

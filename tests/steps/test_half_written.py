@@ -2,9 +2,9 @@
 
 import pytest
 
+from consensus_lab.course.steps.methods import blocking_flaw, hand_in_notice, method_in, missing_def_advice, with_method
 from consensus_lab.grading.exercise_text import set_aside_broken, with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
-from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, method_in, missing_def_advice, with_method
 from tests.steps.sample_files import HALF_WRITTEN, NAME, NEXT, NEXT_METHOD, SAMPLES, TOP, VALID
 
 LESSON = find_lesson("two-phase-commit")

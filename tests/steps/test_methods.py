@@ -4,9 +4,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import editor_text, is_unwritten, method_in, with_method
 from consensus_lab.grading.lessons import find_lesson, lessons
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import editor_text, is_unwritten, method_in, with_method
 
 LESSON = find_lesson("two-phase-commit")
 BLANK = LESSON.read("exercise.py")

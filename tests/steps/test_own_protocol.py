@@ -2,14 +2,14 @@
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.steps.own_rules import own_board
+from consensus_lab.course.steps.units import units
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel import Process
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.steps.own_rules import own_board
-from consensus_lab.steps.units import units
 
 WHOLE_LESSONS = [unit.whole_lesson for unit in units() if unit.whole_lesson in lessons()]
 """Their steps end on a free board. ZooKeeper's units end on real servers instead."""

@@ -9,18 +9,18 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.checking import problems_of
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import starting_method, with_method
+from consensus_lab.course.steps.replay import replay
+from consensus_lab.course.steps.searchable import can_search
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.preview import preview
+from consensus_lab.course.turns.slides import TurnSlide
+from consensus_lab.course.work.folders import refresh_authors_copy
 from consensus_lab.grading.authoring import kits
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_in
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.checking import problems_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import starting_method, with_method
-from consensus_lab.steps.replay import replay
-from consensus_lab.steps.searchable import can_search
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.preview import preview
-from consensus_lab.turns.slides import TurnSlide
-from consensus_lab.work.folders import refresh_authors_copy
 from tests.steps.own_lesson import TURN, edit, invoke
 
 RUNS = {f"second-request.{move}.txt" for move in ("switch", "refuse", "announce")}
@@ -72,11 +72,11 @@ import consensus_lab
 from pathlib import Path
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import starting_method, with_method
-from consensus_lab.steps.replay import replay
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.preview import preview
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import starting_method, with_method
+from consensus_lab.course.steps.replay import replay
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.preview import preview
 
 assert "installed" in Path(consensus_lab.__file__).parts
 for name, step_name in (("mine", "one-vote"), ("two-phase-commit", "in-doubt")):

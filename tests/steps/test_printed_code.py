@@ -15,9 +15,9 @@ from typing import get_args, get_type_hints
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.tasks import task_of
-from consensus_lab.steps.files import steps_of
 from tests.grading.failures import exercises_with_code
 
 STEPS = {

@@ -7,12 +7,12 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.check.explore import explore
 from consensus_lab.check.verdict import Falsified
+from consensus_lab.course.steps.checking import problems_of
+from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.replay import replay, story_of
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.catalogue import make_cast
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.sim import Crash, Reset
-from consensus_lab.steps.checking import problems_of
-from consensus_lab.steps.files import Step
-from consensus_lab.steps.replay import replay, story_of
 
 LOCKS = next(lesson for lesson in lessons() if lesson.name == "12_locks")
 IMPORTS = """\

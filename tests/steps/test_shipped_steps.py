@@ -6,19 +6,19 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.caption import caption_of_trouble
+from consensus_lab.course.steps import checking
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.replay import replay, story_of
+from consensus_lab.course.turns.checking import problems_of as problems_of_turn
+from consensus_lab.course.turns.file_format import FORMAT
+from consensus_lab.course.turns.files import load_turn, turns_of
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.descriptor import built_in
+from consensus_lab.scenarios.plugins.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
-from consensus_lab.steps import checking
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.replay import replay, story_of
-from consensus_lab.tui.steps.examiner import Verdict, result_panel
-from consensus_lab.turns.checking import problems_of as problems_of_turn
-from consensus_lab.turns.file_format import FORMAT
-from consensus_lab.turns.files import load_turn, turns_of
+from consensus_lab.tui.course.examiner import Verdict, result_panel
 from tests.steps.first_screen import ROWS_FOR_THE_CAUSE, STARTING_RULES, missing_on_screen
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}

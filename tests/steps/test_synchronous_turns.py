@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
+from consensus_lab.course.turns.adversary import Faults, is_timely, violating_steps
+from consensus_lab.course.turns.checking import problems_of, store_missing_runs
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.search import Search
 from consensus_lab.scenarios.scenario import load_scenario
-from consensus_lab.turns.adversary import Faults, is_timely, violating_steps
-from consensus_lab.turns.checking import problems_of, store_missing_runs
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.search import Search
 
 VOTE = """
 submit coordinator Begin

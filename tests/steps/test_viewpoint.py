@@ -7,12 +7,12 @@ import pytest
 
 from consensus_lab.board.svg import svg
 from consensus_lab.check.fuzz.shortening import Player, steps_of
+from consensus_lab.course.turns.causal_past import causal_past
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.viewpoint import UNKNOWN, slide_of
 from consensus_lab.presentation.picture import Chip, Grid, Tree
 from consensus_lab.sim import Pick
-from consensus_lab.turns.causal_past import causal_past
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.viewpoint import UNKNOWN, slide_of
 from tests.steps.test_shipped_steps import TURNS
 
 

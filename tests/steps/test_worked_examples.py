@@ -5,14 +5,14 @@ from types import SimpleNamespace
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import editor_text, main_rule, with_method
+from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import in_paragraphs
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import editor_text, main_rule, with_method
-from consensus_lab.steps.units import listed_units
-from consensus_lab.tui.steps.prose import prose
+from consensus_lab.tui.course.prose import prose
 from consensus_lab.zookeeper.core.acl import Perms
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.wire.records import ACL, Id

@@ -7,6 +7,11 @@ import re
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.harm import search_for_harm
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.replay import replay
+from consensus_lab.course.steps.searchable import can_search
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
@@ -14,11 +19,6 @@ from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.harm import search_for_harm
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.replay import replay
-from consensus_lab.steps.searchable import can_search
 from tests.grading.failures import exercises_with_code, wrong_rules
 
 STEPS = {

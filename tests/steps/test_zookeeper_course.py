@@ -5,16 +5,16 @@ import re
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.replay import story_of
+from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.presentation.picture import Tree
-from consensus_lab.scenarios.catalogue import make_cast
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import pickers
 from consensus_lab.site.workbench.step_html import step_html
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.replay import story_of
-from consensus_lab.steps.units import listed_units
 from tests.conftest import REPO
 
 LESSONS = {lesson.name: lesson for lesson in lessons() if "07" <= lesson.name[:2] <= "16"}

@@ -3,10 +3,10 @@
 import pytest
 
 from consensus_lab.check.fuzz import Campaign, menu_of
+from consensus_lab.course.sweep import Engine, ParallelCampaign, Pool, Serial
+from consensus_lab.course.sweep.kinds import common_row
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.catalogue import make_cast
-from consensus_lab.sweep import Engine, ParallelCampaign, Pool, Serial
-from consensus_lab.sweep.kinds import common_row
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 
 pytestmark = pytest.mark.long
 

@@ -2,10 +2,10 @@
 
 import pytest
 
-from consensus_lab.classroom.class_list import Student, identify, read_class_list
+from consensus_lab.course.classroom.class_list import Student, identify, read_class_list
+from consensus_lab.course.sweep.class_summary import unmatched
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep.class_summary import unmatched
 from tests.cli.test_commands import invoke
 
 MOODLE = '"First name","Last name","ID number","Email address"\nJosé,Müller,007,jm@example.org\n'

@@ -9,10 +9,10 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.downloads import sorted_out
+from consensus_lab.course.classroom.downloads import sorted_out
+from consensus_lab.course.sweep.kinds import broken_promise
+from consensus_lab.course.work.archives import MOST_OF_A_STUDENT
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.sweep.kinds import broken_promise
-from consensus_lab.work.archives import MOST_OF_A_STUDENT
 from tests.cli.test_commands import invoke
 from tests.sweep.test_submissions import BLANK, sweep
 from tests.work.students import found_in, zipped

@@ -13,10 +13,10 @@ from unittest.mock import patch
 
 import pytest
 
+from consensus_lab.course.sweep import Sweep, Work
+from consensus_lab.course.sweep.cluster import Certificates, Cluster, is_loopback
+from consensus_lab.course.sweep.kinds import common_row
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep import Sweep, Work
-from consensus_lab.sweep.cluster import Certificates, Cluster, is_loopback
-from consensus_lab.sweep.kinds import common_row
 from tests.conftest import missing, needs
 
 pytestmark = pytest.mark.long
@@ -105,7 +105,7 @@ def test_a_cluster_started_by_the_sweep_ends_with_it() -> None:
 
 
 def test_an_unreachable_scheduler_is_reported_in_a_sentence(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consensus_lab.sweep.cluster.PATIENCE", 1)
+    monkeypatch.setattr("consensus_lab.course.sweep.cluster.PATIENCE", 1)
     with pytest.raises(BadInput, match=r"the scheduler tcp://127\.0\.0\.1:9 cannot be used"):
         Sweep(SEEDS, Cluster("tcp://127.0.0.1:9")).run([1])
 

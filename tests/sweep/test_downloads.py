@@ -13,16 +13,16 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.class_list import for_each_student, identify, read_class_list
-from consensus_lab.classroom.gradebook import Gradebook
+from consensus_lab.course.classroom.class_list import for_each_student, identify, read_class_list
+from consensus_lab.course.classroom.gradebook import Gradebook
+from consensus_lab.course.sweep.class_summary import unmatched
+from consensus_lab.course.work.archives import MOST_OF_A_STUDENT
+from consensus_lab.course.work.opening import open_workbook
+from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.rerun import graded_as
+from consensus_lab.grading.still_fails import graded_as
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep.class_summary import unmatched
-from consensus_lab.work.archives import MOST_OF_A_STUDENT
-from consensus_lab.work.opening import open_workbook
-from consensus_lab.work.packs import pack
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere, zipped  # noqa: F401 - a fixture
 from tests.sweep.test_submissions import sweep

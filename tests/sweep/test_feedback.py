@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.sweep import kinds
-from consensus_lab.sweep.feedback import write_feedback
-from consensus_lab.sweep.outputs import written_together
+from consensus_lab.course.sweep import kinds
+from consensus_lab.course.sweep.feedback import write_feedback
+from consensus_lab.course.sweep.outputs import written_together
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_ownership import PING, single
@@ -58,7 +58,7 @@ def test_a_report_has_the_failure_but_no_hidden_test_and_no_path(tmp_path, monke
     assert (rows["Ada"]["score"], "9 of 9 points" in texts["Ada"], "ValueError" in texts["Ada"]) == ("10.0", True, True)
     assert "name 'sead' is not defined" in texts["Di"]
     assert "cannot read cy_3_300_a.zip" in texts["Cy"]
-    package = Path(kinds.__file__).parents[1]
+    package = Path(kinds.__file__).parents[2]
     for private in ("secret", "consensus-lab-", tmp_path, sys.base_prefix, package):
         assert str(private) not in "".join(texts.values())
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli import sweep as sweep_command
-from consensus_lab.sweep import Lost, Pool, Serial, kinds
+from consensus_lab.course.sweep import Lost, Pool, Serial, kinds
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_downloads import listed
 from tests.sweep.test_submissions import sweep
@@ -124,7 +124,9 @@ def test_a_sweep_starts_one_worker_for_each_core_that_it_may_use(monkeypatch):
 @pytest.mark.parametrize("has_cluster", [False, True])
 def test_no_option_starts_more_workers_than_a_container_has_cores(wanted, has_cluster, monkeypatch):
     monkeypatch.setattr("consensus_lab.check.engine.select_engine.cpu_quotas", lambda: [1])
-    monkeypatch.setattr("consensus_lab.sweep.cluster.Cluster.__post_init__", lambda cluster: None)  # It needs Dask.
+    monkeypatch.setattr(
+        "consensus_lab.course.sweep.cluster.Cluster.__post_init__", lambda cluster: None
+    )  # It needs Dask.
     options = dict.fromkeys(("scheduler", "states", "seconds", "memory", "tls_ca", "tls_cert", "tls_key"))
     options |= {"workers": wanted, "cluster": has_cluster}
     assert sweep_command.engine_of(options).workers == 1

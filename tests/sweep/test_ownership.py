@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.class_list import Student, owners_of, read_class_list, students_called
-from consensus_lab.classroom.submissions import downloaded
+from consensus_lab.course.classroom.class_list import Student, owners_of, read_class_list, students_called
+from consensus_lab.course.classroom.submissions import downloaded
+from consensus_lab.course.work.archives import MOST_OF_A_STUDENT, path_of_member
+from consensus_lab.course.work.packs import pack_lessons
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.work.archives import MOST_OF_A_STUDENT, path_of_member
-from consensus_lab.work.packs import pack_lessons
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import elsewhere  # noqa: F401 - a fixture
 from tests.work.students import found_in, zipped

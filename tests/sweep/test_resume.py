@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.submissions import downloaded
+from consensus_lab.course.classroom.submissions import downloaded
+from consensus_lab.course.sweep.engines import Serial
+from consensus_lab.course.sweep.resume import KeptResults
+from consensus_lab.course.sweep.sweep import Sweep
+from consensus_lab.course.sweep.work import Tally, Work
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.sweep.engines import Serial
-from consensus_lab.sweep.resume import KeptResults
-from consensus_lab.sweep.sweep import Sweep
-from consensus_lab.sweep.work import Tally, Work
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lessons
 from tests.sweep.test_class_results import elsewhere  # noqa: F401 - a fixture

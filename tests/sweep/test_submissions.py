@@ -9,11 +9,11 @@ import pytest
 from click.testing import CliRunner, Result
 
 from consensus_lab.cli import main
+from consensus_lab.course.sweep.report import NBGRADER
+from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.sweep.report import NBGRADER
-from consensus_lab.work.packs import pack
 from tests.work.students import found_in
 
 BLANK = find_lesson("two-phase-commit").read("exercise.py")
@@ -187,7 +187,7 @@ def test_a_student_whose_file_breaks_the_grader_keeps_a_row_without_a_score(tmp_
     def break_down(*arguments, **options):
         raise RecursionError("too deep")
 
-    monkeypatch.setattr("consensus_lab.sweep.kinds.grade", break_down)
+    monkeypatch.setattr("consensus_lab.course.sweep.kinds.grade", break_down)
     hand_in(tmp_path / "class" / "ada.py")
     grades = tmp_path / "grades.csv"
     shown = sweep("submissions", tmp_path / "class", "--csv", grades, "--workers", 1)

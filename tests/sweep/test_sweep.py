@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.sweep import Batch, Done, Lost, Pool, Serial, Sweep, Tally, Work
-from consensus_lab.sweep.engines import TRIES
-from consensus_lab.sweep.kinds import common_row, perform
-from consensus_lab.sweep.report import as_csv, as_json, report_lines
-from consensus_lab.sweep.sweep import MIN_BATCH_SECONDS, TARGET_BATCH_SECONDS, batch_size
-from consensus_lab.sweep.work import BatchResult
+from consensus_lab.course.sweep import Batch, Done, Lost, Pool, Serial, Sweep, Tally, Work
+from consensus_lab.course.sweep.engines import TRIES
+from consensus_lab.course.sweep.kinds import common_row, perform
+from consensus_lab.course.sweep.report import as_csv, as_json, report_lines
+from consensus_lab.course.sweep.sweep import MIN_BATCH_SECONDS, TARGET_BATCH_SECONDS, batch_size
+from consensus_lab.course.sweep.work import BatchResult
 
 SEEDS = Work("seeds", common_row("two-phase-commit", "participants=2"))
 DEADLY = """\

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.classroom.class_list import read_class_list
+from consensus_lab.course.classroom.class_list import read_class_list
 from consensus_lab.language.bad_input import BadInput
 
 

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.class_list import read_class_list
-from consensus_lab.classroom.feedback_archive import is_feedback_archive
-from consensus_lab.classroom.gradebook import Gradebook, typed_name
+from consensus_lab.course.classroom.class_list import read_class_list
+from consensus_lab.course.classroom.feedback_archive import is_feedback_archive
+from consensus_lab.course.classroom.gradebook import Gradebook, typed_name
+from consensus_lab.course.sweep import kinds
+from consensus_lab.course.sweep.work import Tally
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.command_lines import words_of
-from consensus_lab.sweep import kinds
-from consensus_lab.sweep.work import Tally
 from tests.sweep.test_class_results import download, elsewhere  # noqa: F401 - a fixture
 from tests.sweep.test_downloads import listed
 from tests.sweep.test_submissions import BLANK, sweep

@@ -12,8 +12,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from consensus_lab.classroom.class_list import identify, read_class_list
-from consensus_lab.classroom.gradebook import Gradebook
+from consensus_lab.course.classroom.class_list import identify, read_class_list
+from consensus_lab.course.classroom.gradebook import Gradebook
 from consensus_lab.language.bad_input import BadInput
 from tests.cli.test_commands import invoke
 from tests.sweep.test_class_results import elsewhere  # noqa: F401 - a fixture

@@ -11,15 +11,15 @@ from textual.theme import BUILTIN_THEMES
 from consensus_lab.kernel import Links
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.catalogue import make_cast, scenario_files
+from consensus_lab.scenarios.plugins.catalogue import make_cast, scenario_files
 from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Pause
 from consensus_lab.tui.colours import Colours
-from consensus_lab.tui.diagram import Diagram, DiagramLine, DiagramRenderer
-from consensus_lab.tui.labels import Labels, forms
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import Session
-from consensus_lab.tui.view_model import Hidden
-from consensus_lab.tui.widgets.space_time import GUTTER, SCROLLBAR
+from consensus_lab.tui.step_view.diagram import Diagram, DiagramLine, DiagramRenderer
+from consensus_lab.tui.step_view.labels import Labels, forms
+from consensus_lab.tui.step_view.view_model import Hidden
+from consensus_lab.tui.step_view.widgets.space_time import GUTTER, SCROLLBAR
 from tests.board.named_stories import varied_pictures_in_ci
 from tests.tui.screens import scenario, session_of, toy_session
 from tests.tui.toy import toy

@@ -26,10 +26,18 @@ NEVER_IN_FIRST_FRAME = (
     "tui.comparison",
     "tui.screens.catalogue",
     "tui.screens.palette",
-    "tui.screens.panes",
-    "tui.steps.screen",
+    "tui.step_view.panes",
+    "tui.course.screen",
 )
-NOT_FOR_START_PAGE = ("sim", "narrator", "protocols", "board.deck", "board.terminal", "tui.session", "tui.board.screen")
+NOT_FOR_START_PAGE = (
+    "sim",
+    "board.narrator",
+    "protocols",
+    "board.deck",
+    "board.terminal",
+    "tui.session",
+    "tui.board.screen",
+)
 
 
 def loaded() -> set[str]:
@@ -48,7 +56,7 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
     `last_story` is the one that the settings remember. `protocol` is the package that the first key will need.
     """
     from consensus_lab.cli import main
-    from consensus_lab.steps.preferences import Preferences
+    from consensus_lab.course.steps.preferences import Preferences
 
     preferences = Preferences(Path(settings))
     preferences.remember("story", last_story)

@@ -14,8 +14,8 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.keys import FOOTER, GROUPS, bindings, every_key
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.pane import Pane
+from consensus_lab.tui.step_view.view_model import ViewModel
+from consensus_lab.tui.step_view.widgets.pane import Pane
 from tests.tui.screens import (
     SIZES,
     do,

@@ -4,7 +4,7 @@ import pytest
 from textual import events
 
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.widgets.pane import Pane
+from consensus_lab.tui.step_view.widgets.pane import Pane
 from tests.tui.screens import on_screen, running
 
 pytestmark = pytest.mark.long

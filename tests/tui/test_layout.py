@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consensus_lab.tui.layout import LEAST_COLUMN, arrange
+from consensus_lab.tui.step_view.layout import LEAST_COLUMN, arrange
 
 WIDTHS, HEIGHTS, LANES = st.integers(20, 400), st.integers(5, 120), st.integers(1, 30)
 OFFERED = st.sampled_from([(), ("display-0",), ("display-0", "display-1")])

@@ -8,7 +8,7 @@ from typing import Any, ClassVar
 import pytest
 
 from consensus_lab.kernel import Cast, Context, Process, message, upon
-from consensus_lab.tui.view_model import ViewModel
+from consensus_lab.tui.step_view.view_model import ViewModel
 from tests.tui.screens import on_screen, running, screen_text, session_of
 
 pytestmark = pytest.mark.long

@@ -6,8 +6,8 @@ import pytest
 from textual.widgets import SelectionList
 
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.questions import answer, questions
-from consensus_lab.tui.view_model import ViewModel
+from consensus_lab.tui.step_view.questions import answer, questions
+from consensus_lab.tui.step_view.view_model import ViewModel
 from tests.tui.screens import SIZES, do, on_screen, running, screen_text
 
 

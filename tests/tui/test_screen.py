@@ -12,8 +12,8 @@ from textual.widgets import OptionList, SelectionList
 from consensus_lab.kernel import Links
 from consensus_lab.sim import Crash
 from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.step_view.widgets.space_time import GUTTER, LaneHeads, SpaceTimeView
 from consensus_lab.tui.titles import title_of
-from consensus_lab.tui.widgets.space_time import GUTTER, LaneHeads, SpaceTimeView
 from tests.tui.screens import (
     SIZES,
     do,

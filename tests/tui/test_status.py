@@ -7,8 +7,8 @@ from textual.theme import BUILTIN_THEMES
 
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.view_model import ViewModel
-from consensus_lab.tui.widgets.bar import Status, headline
+from consensus_lab.tui.step_view.view_model import ViewModel
+from consensus_lab.tui.step_view.widgets.bar import Status, headline
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.tui.screens import on_screen, running, screen_text, settled
 

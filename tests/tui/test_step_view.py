@@ -11,11 +11,11 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.sim import Crash
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.step_view.view_model import Hidden, ViewModel
+from consensus_lab.tui.step_view.widgets.pane import Pane, fitting, wrapped
+from consensus_lab.tui.step_view.widgets.space_time import LaneHeads
+from consensus_lab.tui.step_view.widgets.why import Rule, Why
 from consensus_lab.tui.stops import offered_stops, read_stop
-from consensus_lab.tui.view_model import Hidden, ViewModel
-from consensus_lab.tui.widgets.pane import Pane, fitting, wrapped
-from consensus_lab.tui.widgets.space_time import LaneHeads
-from consensus_lab.tui.widgets.why import Rule, Why
 from tests.tui.screens import scenario
 from tests.tui.test_diagram import AT_80_COLUMNS, assert_all_words_are_whole, drawn, ended
 

@@ -8,9 +8,9 @@ from textual import events
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.sim import Crash
 from consensus_lab.tui.app import SteppingApp
-from consensus_lab.tui.labels import Labels
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.session import MOST_STEPS, Session
+from consensus_lab.tui.step_view.labels import Labels
 from consensus_lab.tui.stops import read_stop
 from tests.tui.screens import do, on_screen, running, scenario, screen_text, typed
 

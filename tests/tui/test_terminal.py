@@ -14,7 +14,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from consensus_lab.steps.preferences import Preferences
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.tui.opening import open_session
 from tests.conftest import needs
 from tests.patience import PATIENCE, until
@@ -118,7 +118,7 @@ def test_a_suspended_visit_can_be_killed_with_its_servers(tmp_path: Path) -> Non
         until(lambda: not any(map(is_alive, servers)))
 
 
-FAILS = f"from consensus_lab.tui.view_model import ViewModel as M; M.heal_all = lambda self: 1 / 0; {PLAY}"
+FAILS = f"from consensus_lab.tui.step_view.view_model import ViewModel as M; M.heal_all = lambda self: 1 / 0; {PLAY}"
 
 
 def test_a_bug_ends_the_screen_with_a_code_after_every_branch_was_saved(tmp_path: Path, monkeypatch) -> None:

@@ -6,8 +6,8 @@ import pytest
 
 from consensus_lab.kernel import Links
 from consensus_lab.sim import Crash, Cut, Deliver, Fire, Partition, Pause
-from consensus_lab.tui.next_steps import CLIENT, DISKS, FLIGHT, REPAIRS, SCRIPT, TIMERS
-from consensus_lab.tui.view_model import ViewModel
+from consensus_lab.tui.step_view.next_steps import CLIENT, DISKS, FLIGHT, REPAIRS, SCRIPT, TIMERS
+from consensus_lab.tui.step_view.view_model import ViewModel
 from tests.tui.screens import scenario, session_of
 from tests.tui.toy import Lonely, toy
 

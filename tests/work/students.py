@@ -8,16 +8,16 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from consensus_lab.classroom.submissions import downloaded
+from consensus_lab.course.classroom.submissions import downloaded
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.work.archives import EXPORT_FORMAT
+from consensus_lab.course.work.assignments import Assignment, Task
+from consensus_lab.course.work.exports import files_of_record
+from consensus_lab.course.work.packs import files_of, pack, pack_lessons
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.work.archives import EXPORT_FORMAT
-from consensus_lab.work.assignments import Assignment, Task
-from consensus_lab.work.exports import files_of_record
-from consensus_lab.work.packs import files_of, pack, pack_lessons
 
 QUALITIES = ("right", "wrong", "untouched", "half-written", "changed")
 OPEN_BRACKET = "def more(self):\n    return min(\n"

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work.assignments import Assignment, report_without_work
+from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.work.assignments import Assignment, report_without_work
-from consensus_lab.work.packs import pack
 from tests.cli.test_commands import invoke
 from tests.sweep.test_downloads import GRADEBOOK, listed
 from tests.work.students import FORMS, answer, zipped

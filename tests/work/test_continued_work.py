@@ -6,16 +6,16 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.packs import ANSWERS, pack
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.unpacking import unpack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.site.browser.grading.folders import merged_with, unpacked
 from consensus_lab.site.workbench.data import outline_of
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.packs import ANSWERS, pack
-from consensus_lab.work.reader import opened
-from consensus_lab.work.unpacking import unpack
 from tests.work.students import export_of, record_of
 from tests.work.test_whole_class import FULL, store_verdict
 

@@ -8,19 +8,19 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom import autograder
-from consensus_lab.classroom.class_list import Student
-from consensus_lab.classroom.submissions import downloaded
+from consensus_lab.course.classroom import autograder
+from consensus_lab.course.classroom.class_list import Student
+from consensus_lab.course.classroom.submissions import downloaded
+from consensus_lab.course.work import archives, course_files
+from consensus_lab.course.work.archives import MOST_OF_A_STUDENT, Allowance
+from consensus_lab.course.work.packs import ANSWERS, pack_lessons
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import Lesson, find_lesson, is_secret, lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.migrations.course_files import checksum
 from consensus_lab.site.browser.grading import folders as in_browser
-from consensus_lab.work import archives, course_files
-from consensus_lab.work.archives import MOST_OF_A_STUDENT, Allowance
-from consensus_lab.work.packs import ANSWERS, pack_lessons
-from consensus_lab.work.reader import opened
 from tests.cli.test_commands import invoke
 from tests.conftest import REPO
 from tests.released.history import COMMITS, source_of

@@ -11,16 +11,16 @@ from pathlib import Path
 import pytest
 
 from consensus_lab import whole_files
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.installation import python_command
 from consensus_lab.language.command_lines import words_of
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import open_workbook
+from consensus_lab.tui.course.draft import Draft
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lesson, copy_lessons
 from tests.work.students import answer, contents

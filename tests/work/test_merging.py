@@ -6,14 +6,14 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.earlier_work import filled_in
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.work.assignments import Assignment
+from consensus_lab.course.work.merging import Copy, Verdict, merged
+from consensus_lab.course.work.packs import ANSWERS, pack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.site.browser.grading.folders import merged_with, unpacked
 from consensus_lab.site.workbench.data import outline_of
-from consensus_lab.steps.earlier_work import filled_in
-from consensus_lab.steps.methods import with_method
-from consensus_lab.work.assignments import Assignment
-from consensus_lab.work.merging import Copy, Verdict, merged
-from consensus_lab.work.packs import ANSWERS, pack
 from tests.cli.test_commands import invoke
 from tests.work.test_assignments import solved
 from tests.work.test_unpacking import LOCKS, work

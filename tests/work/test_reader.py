@@ -7,16 +7,16 @@ from random import Random
 
 import pytest
 
+from consensus_lab.course.work import archives
+from consensus_lab.course.work.archives import MOST_OF_A_STUDENT
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import open_workbook
+from consensus_lab.course.work.packs import ANSWERS, pack, pack_lessons
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.written import is_untouched
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.work import archives
-from consensus_lab.work.archives import MOST_OF_A_STUDENT
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import open_workbook
-from consensus_lab.work.packs import ANSWERS, pack, pack_lessons
-from consensus_lab.work.reader import opened
-from consensus_lab.work.written import is_untouched
 from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
 from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 from tests.cli.test_commands import invoke

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.work.reader import opened
 from tests.steps.own_lesson import invoke, lesson  # noqa: F401 - a fixture
 
 

@@ -8,13 +8,13 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import learn_pack, main
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work import search
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language import command_lines
 from consensus_lab.language.command_lines import words_of
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work import search
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import open_workbook
 from tests.bench.known_files import graded_class
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lessons

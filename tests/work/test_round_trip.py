@@ -7,14 +7,14 @@ from random import Random
 
 import pytest
 
+from consensus_lab.course.steps.methods import method_in
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.assignments import Assignment, Task, name_of
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.unpacking import unpack
+from consensus_lab.course.work.written import is_untouched
 from consensus_lab.grading.exercise_text import set_aside_broken
-from consensus_lab.steps.methods import method_in
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.assignments import Assignment, Task, name_of
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.reader import opened
-from consensus_lab.work.unpacking import unpack
-from consensus_lab.work.written import is_untouched
 from tests.cli.test_commands import invoke
 from tests.work.students import FORMS, WITHOUT_PROGRESS, contents, found_in, hand_in, mixed_work
 

@@ -8,18 +8,18 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import unit_named
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.unpacking import unpack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.site.browser.grading.folders import folder
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import unit_named
-from consensus_lab.tui.steps.ending import Ending
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress
-from consensus_lab.tui.steps.walk import Walk
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.reader import opened
-from consensus_lab.work.unpacking import unpack
+from consensus_lab.tui.course.ending import Ending
+from consensus_lab.tui.course.progress import ENDING, Place, Progress
+from consensus_lab.tui.course.walk import Walk
 from consensus_lab.zookeeper.teaching.own_server import site_lock
 from consensus_lab.zookeeper.teaching.own_server.blame import caveats, disclaimer
 from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in

@@ -8,16 +8,16 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading import lessons as lessons_module
 from consensus_lab.grading.authoring.kits import github_repository, gradescope_zip
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import open_workbook
+from consensus_lab.tui.course.draft import Draft
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lessons
 from tests.work.students import answer, contents

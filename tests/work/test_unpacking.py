@@ -2,13 +2,13 @@
 
 from pathlib import Path
 
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.steps.progress import Progress
-from consensus_lab.tui.steps.versions import Versions
-from consensus_lab.work.opening import open_workbook
+from consensus_lab.tui.course.progress import Progress
+from consensus_lab.tui.course.versions import Versions
 from tests.cli.test_commands import invoke
 from tests.work.students import answer, export_of, hand_in
 

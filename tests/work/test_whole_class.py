@@ -17,16 +17,16 @@ from random import Random
 
 import pytest
 
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.sweep import kinds
+from consensus_lab.course.sweep.work import Tally
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.packs import files_of, pack, pack_lessons
+from consensus_lab.course.work.reader import opened
+from consensus_lab.course.work.unpacking import unpack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.sweep import kinds
-from consensus_lab.sweep.work import Tally
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.packs import files_of, pack, pack_lessons
-from consensus_lab.work.reader import opened
-from consensus_lab.work.unpacking import unpack
 from tests.cli.test_commands import invoke
 from tests.work.students import hand_in, zipped
 

@@ -9,9 +9,9 @@ from typing import Any
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
-from consensus_lab.steps.methods import with_method
 from consensus_lab.zookeeper.core.acl import SUPER
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, READ_ACL_UNSAFE
 from consensus_lab.zookeeper.core.data_node import CONTAINER_OWNER

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from consensus_lab.language.sentences import language
-from consensus_lab.scenarios.descriptor import descriptors
+from consensus_lab.scenarios.plugins.descriptor import descriptors
 
 SUFFIXES = (".lecture", ".lecture.txt")  # Notepad adds .txt
 

@@ -16,8 +16,8 @@ from itertools import combinations, permutations, product
 from typing import Any
 
 from consensus_lab.check.fuzz.features import LONGER, Archive, Family, has_gone_back, missing_commands, shape_of
-from consensus_lab.check.fuzz.scene import Counts, SearchState, Situation, bytes_in
 from consensus_lab.check.fuzz.search import Ask, BaseSearch, Play, Stuck
+from consensus_lab.check.fuzz.search_state import Counts, SearchState, Situation, bytes_in
 from consensus_lab.check.fuzz.turns import Turn
 from consensus_lab.kernel import Address, Cast, Force
 from consensus_lab.sim.network import Link

@@ -24,8 +24,8 @@ from typing import NamedTuple
 
 from consensus_lab.check.fuzz.features import LONGER, Archive, Family, missing_commands, shape_of
 from consensus_lab.check.fuzz.relay import AUDIT, MOST_STEPS, Relay, TermPlan
-from consensus_lab.check.fuzz.scene import SearchState, bytes_in
 from consensus_lab.check.fuzz.search import Ask, Play
+from consensus_lab.check.fuzz.search_state import SearchState, bytes_in
 from consensus_lab.kernel import Address, Cast, Disconnected
 from consensus_lab.sim.network import Link
 

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import Any
 
-from consensus_lab.check.fuzz.scene import SearchState, bytes_in, parts_of_object
 from consensus_lab.check.fuzz.search import Chance
+from consensus_lab.check.fuzz.search_state import SearchState, bytes_in, parts_of_object
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.freezing import looks_same
 

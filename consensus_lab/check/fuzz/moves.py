@@ -21,8 +21,8 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from itertools import product
 
-from consensus_lab.check.fuzz.scene import SearchState
 from consensus_lab.check.fuzz.search import RETRY, Ask, BaseSearch, Play, Stuck
+from consensus_lab.check.fuzz.search_state import SearchState
 from consensus_lab.kernel import Address, Cast, Disconnected
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.sim.network import Link

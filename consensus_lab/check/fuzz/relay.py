@@ -18,8 +18,8 @@ from functools import partial
 from itertools import combinations, product
 from typing import NamedTuple
 
-from consensus_lab.check.fuzz.scene import SearchState
 from consensus_lab.check.fuzz.search import Ask, BaseSearch, Play
+from consensus_lab.check.fuzz.search_state import SearchState
 from consensus_lab.kernel import Address, Cast, Disconnected
 from consensus_lab.sim.network import Link
 

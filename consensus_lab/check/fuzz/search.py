@@ -21,8 +21,8 @@ from itertools import product
 from typing import Any, NamedTuple
 
 from consensus_lab.check.fuzz.phases import ServiceView
-from consensus_lab.check.fuzz.scene import SearchState, Watch, bytes_in
 from consensus_lab.check.fuzz.schedules import PATIENCE, Schedule
+from consensus_lab.check.fuzz.search_state import SearchState, Watch, bytes_in
 from consensus_lab.kernel import Address, Cast, Invariant, View
 from consensus_lab.kernel.service import Asked
 from consensus_lab.kernel.trace import SECOND

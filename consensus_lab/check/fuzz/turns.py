@@ -12,8 +12,8 @@ from itertools import product
 from math import inf
 from typing import NamedTuple, Protocol
 
-from consensus_lab.check.fuzz.scene import Counts, SearchState
 from consensus_lab.check.fuzz.search import RETRY, BaseSearch
+from consensus_lab.check.fuzz.search_state import Counts, SearchState
 from consensus_lab.kernel import Address, Send
 from consensus_lab.sim.network import Link
 

@@ -27,8 +27,8 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import write_parameters
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.catalogue import has_cast, part_of
-from consensus_lab.scenarios.descriptor import PACKAGE, is_ours
+from consensus_lab.scenarios.plugins.catalogue import has_cast, part_of
+from consensus_lab.scenarios.plugins.descriptor import PACKAGE, is_ours
 from consensus_lab.scenarios.scenario import scenarios_in
 from consensus_lab.scenarios.targets import cast_of, classes_that_play
 from consensus_lab.scenarios.time_limit import rule_limit

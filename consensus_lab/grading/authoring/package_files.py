@@ -16,7 +16,7 @@ from consensus_lab.grading.lesson_files import CLUTTER, is_named_like_a_solution
 from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, lessons
 from consensus_lab.grading.originals import original_file
 from consensus_lab.installation import HANDOUT_VERSION
-from consensus_lab.scenarios.descriptor import FILE as DESCRIPTOR
+from consensus_lab.scenarios.plugins.descriptor import FILE as DESCRIPTOR
 from consensus_lab.scenarios.user_files import read_text
 
 SKIPPED = frozenset({"_lessons", "_site", HANDOUT_VERSION.name})

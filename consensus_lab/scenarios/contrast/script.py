@@ -23,8 +23,8 @@ from consensus_lab.kernel.process import can_lead
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import key_of, plain, prose
-from consensus_lab.scenarios.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
+from consensus_lab.scenarios.plugins.catalogue import scenario_name
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_header import header_of, refuse_too_long
 from consensus_lab.scenarios.script_runner import Unmet, next_time

@@ -15,11 +15,11 @@ from collections.abc import Iterator, Sequence
 from types import CodeType, FrameType, FunctionType, ModuleType
 from typing import Any, NamedTuple
 
-from consensus_lab.check.unused_rules import FOR_SCREENS
+from consensus_lab.check.vacuity.unused_rules import FOR_SCREENS
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.descriptor import Protocol, descriptor_of
+from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World
 from consensus_lab.site.browser.completions import members_of

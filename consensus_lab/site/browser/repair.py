@@ -1,4 +1,4 @@
-"""Judges whether the harm of a story is gone, after `steps.rerun` has repeated its faults under edited rules.
+"""Judges whether the harm of a story is gone, after `course.steps.rerun` has repeated its faults under edited rules.
 
 The verdict is about that one run, and says so. Only a search (`edit_verdict.py`) judges other schedules.
 """
@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 
+from consensus_lab.course.steps.rerun import Rerun, first_violation
 from consensus_lab.kernel import Violation
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import Choice, World
-from consensus_lab.steps.rerun import Rerun, first_violation
 
 MOST_NAMED = 3
 """A verdict names at most this many of the faults that could not happen again."""

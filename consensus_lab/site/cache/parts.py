@@ -8,17 +8,17 @@ from pathlib import Path
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.stills import still_file
+from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
-from consensus_lab.scenarios.catalogue import scenario_path
+from consensus_lab.scenarios.plugins.catalogue import scenario_path
 from consensus_lab.site.cache.inputs import Group, Inputs
 from consensus_lab.site.cache.store import Made, Part, Product, Store
 from consensus_lab.site.lectures import lecture_page
 from consensus_lab.site.pages import KINDS, marker_files, marker_text, subject_markers
 from consensus_lab.site.workbench.data import lesson_files
 from consensus_lab.site.workbench.step_markers import RULE, STEP, STEPS_END
-from consensus_lab.steps.units import listed_units
 
 
 def make(part: Part) -> Made:

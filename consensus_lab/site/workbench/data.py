@@ -13,6 +13,21 @@ from functools import cache, lru_cache
 from html import escape
 from typing import Any
 
+from consensus_lab.course.steps.earlier_work import filler_of
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.first_stages import opens_with_first_stage
+from consensus_lab.course.steps.own_rules import own_boards
+from consensus_lab.course.steps.path import (
+    destination_of,
+    lesson_after,
+    stops,
+    stops_after_project,
+    system_for,
+    units_with,
+)
+from consensus_lab.course.steps.searchable import can_search
+from consensus_lab.course.work.assignments import tasks_of
+from consensus_lab.course.work.unit_progress import units_of
 from consensus_lab.grading.lessons import Exercise, Lesson, part_of_hint
 from consensus_lab.grading.tasks import available_calls, experiment_after, parts_of, task_of
 from consensus_lab.language.bad_input import BadInput
@@ -20,19 +35,11 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.migrations.blanks import CHECKSUMS
 from consensus_lab.migrations.lesson_editions import edition_for
 from consensus_lab.migrations.starts import STARTS
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
 from consensus_lab.site.linked_files import FOLDER, with_file_links
 from consensus_lab.site.workbench.own_solutions import published_modules, solved_exercises, withholds_solution
-from consensus_lab.steps.earlier_work import filler_of
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.first_stages import opens_with_first_stage
-from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.steps.path import destination_of, lesson_after, stops, stops_after_project, system_for, units_with
-from consensus_lab.steps.searchable import can_search
-from consensus_lab.work.assignments import tasks_of
-from consensus_lab.work.unit_progress import units_of
 
 CLICKABLE_KINDS = {"Prediction": "prediction", "Adversary": "game"}
 """The kinds of exercises that can be answered by clicks, by the name of their base class."""

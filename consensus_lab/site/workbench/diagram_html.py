@@ -7,10 +7,10 @@ from __future__ import annotations
 
 from html import escape
 
+from consensus_lab.course.steps.files import Arrow, Diagram
+from consensus_lab.course.steps.units import rules_on
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.site.workbench.data import addresses_of_steps
-from consensus_lab.steps.files import Arrow, Diagram
-from consensus_lab.steps.units import rules_on
 
 
 def lessons_in(diagram: Diagram | None) -> set[str]:

@@ -12,11 +12,19 @@ from html import escape
 from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.own_rules import PART, OwnBoard, own_boards
+from consensus_lab.course.steps.path import Stop, destination_of, path_units, stop_of, stops_after, system_stop_for
+from consensus_lab.course.steps.replay import story_of
+from consensus_lab.course.steps.units import LessonStep, Unit, unit_of
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
 from consensus_lab.presentation.facts import called
-from consensus_lab.scenarios.descriptor import Protocol, descriptor, descriptors
+from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture
@@ -33,14 +41,6 @@ from consensus_lab.site.workbench.step_markers import (
 )
 from consensus_lab.site.workbench.step_runs import has_run_of_solution, round_of_harm, stem_of
 from consensus_lab.site.workbench.way_onward import way_onward, way_to_card
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.own_rules import PART, OwnBoard, own_boards
-from consensus_lab.steps.path import Stop, destination_of, path_units, stop_of, stops_after, system_stop_for
-from consensus_lab.steps.replay import story_of
-from consensus_lab.steps.units import LessonStep, Unit, unit_of
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.outcomes import outcome_of
 
 Json = dict[str, Any]
 

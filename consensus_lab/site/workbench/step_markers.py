@@ -7,14 +7,14 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote, unquote
 
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.path import stop_of, stops
+from consensus_lab.course.steps.units import LessonStep, Unit, listed_units, unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
-from consensus_lab.scenarios.catalogue import scenario_files
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.workbench.escaping import quoted, without_html
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.path import stop_of, stops
-from consensus_lab.steps.units import LessonStep, Unit, listed_units, unit_named
 
 STEP = "step"
 RULE = "rule"

@@ -5,18 +5,18 @@ from __future__ import annotations
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round
+from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.replay import replay, story_of
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.outcomes import outcome_of
+from consensus_lab.course.turns.viewpoint import slide_of
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.site.browser.lesson_boards import exported_run
 from consensus_lab.site.figures import FOLDER, rounds_script
 from consensus_lab.site.workbench.own_solutions import has_written_solution, withholds_solution
 from consensus_lab.site.workbench.step_markers import has_figure, step_in_marker
-from consensus_lab.steps.files import Step
-from consensus_lab.steps.replay import replay, story_of
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.outcomes import outcome_of
-from consensus_lab.turns.viewpoint import slide_of
 
 
 def stem_of(lesson: Lesson, step: Step) -> str:

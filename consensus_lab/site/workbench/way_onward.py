@@ -7,10 +7,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from consensus_lab.grading.lessons import Lesson
-from consensus_lab.language.sentences import tr
-from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
-from consensus_lab.steps.path import (
+from consensus_lab.course.steps.path import (
     Stop,
     destination_of,
     last_project,
@@ -21,7 +18,10 @@ from consensus_lab.steps.path import (
     stops_after,
     unit_after,
 )
-from consensus_lab.steps.units import Unit
+from consensus_lab.course.steps.units import Unit
+from consensus_lab.grading.lessons import Lesson
+from consensus_lab.language.sentences import tr
+from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
 
 
 class Link(TypedDict):

@@ -1,17 +1,17 @@
-"""Draws the clicks of a lecture's turn. The module `turns.slides` says how the two keys lead through them."""
+"""Draws the clicks of a lecture's turn. The module `course.turns.slides` says how the two keys lead through them."""
 
 from __future__ import annotations
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span
+from consensus_lab.course.turns.slides import Click, TurnSlide
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.key_row import key_row
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
+from consensus_lab.tui.course.layout import heading, most_rows, picture_page, words_of
+from consensus_lab.tui.course.turn import SIGNS, verdict_sheet
 from consensus_lab.tui.quiz import Votes
-from consensus_lab.tui.steps.layout import heading, most_rows, picture_page, words_of
-from consensus_lab.tui.steps.turn import SIGNS, verdict_sheet
-from consensus_lab.turns.slides import Click, TurnSlide
 
 MARK_WIDTH = 2
 """The columns before a move, for the pointer or the sign of its verdict."""

@@ -61,7 +61,7 @@ class Box(NamedTuple):
 
 @dataclass
 class PathMap:
-    """All that the start page shows of the course. `tui/steps/entries.py` makes it."""
+    """All that the start page shows of the course. `tui/course/entries.py` makes it."""
 
     rows: dict[str, StartRow] = field(default_factory=dict)
     halves: list[Box] = field(default_factory=list)

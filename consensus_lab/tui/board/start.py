@@ -13,15 +13,15 @@ from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.catalogue import free_boards
-from consensus_lab.scenarios.chapters import chapters, key_stories
+from consensus_lab.scenarios.plugins.catalogue import free_boards
+from consensus_lab.scenarios.plugins.chapters import chapters, key_stories
 from consensus_lab.tui.board.key_row import Offer, Pressed, key_row
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.colours import colours_of
+from consensus_lab.tui.course import CONTINUE
 from consensus_lab.tui.keys import START_GROUPS, every_key
 from consensus_lab.tui.screens.help import help_dialog
-from consensus_lab.tui.steps import CONTINUE
 from consensus_lab.tui.titles import about
 
 if TYPE_CHECKING:

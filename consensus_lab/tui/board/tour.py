@@ -12,9 +12,9 @@ from consensus_lab.board.tour_story import tour_paths
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.course import CONTINUE
 from consensus_lab.tui.keys import TOUR_GROUPS, every_key
 from consensus_lab.tui.screens.help import help_dialog
-from consensus_lab.tui.steps import CONTINUE
 
 if TYPE_CHECKING:
     from consensus_lab.tui.app import SteppingApp

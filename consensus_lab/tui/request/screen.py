@@ -10,9 +10,9 @@ from math import inf
 from textual.binding import Binding
 
 from consensus_lab.board.text import printable
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.journey import Journey, Journeys
-from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen
 from consensus_lab.tui.request import sheets
 from consensus_lab.tui.textual_fixes import KeysInOrder

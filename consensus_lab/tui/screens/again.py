@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import click
 
-from consensus_lab.grading.rerun import graded_as
+from consensus_lab.grading.still_fails import graded_as
 from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import language, tr
 

@@ -16,7 +16,7 @@ from consensus_lab.sim.coverage import LEGEND, Coverage
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.dialog import TextDialog
 from consensus_lab.tui.session import Session
-from consensus_lab.tui.widgets.pane import wrapped
+from consensus_lab.tui.step_view.widgets.pane import wrapped
 
 SIGNS = (
     ("●", "sends a message (its name is on the line)"),

@@ -15,7 +15,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import Cut, Deliver, Heal, Partition, World
 from consensus_lab.tui.describe import role
 from consensus_lab.tui.screens.dialog import Checklist, Dialog
-from consensus_lab.tui.view_model import Hidden, ViewModel
+from consensus_lab.tui.step_view.view_model import Hidden, ViewModel
 
 VERBS = {"fire": "timers", "sync": "disks", "submit": "requests"}
 """The verbs of the events that can be hidden, each with its label."""

@@ -10,6 +10,7 @@ from consensus_lab.board.slide import is_at_stake
 from consensus_lab.board.svg.footer import variant_in_words
 from consensus_lab.board.terminal.shapes import inline
 from consensus_lab.board.tour import tour_scenario
+from consensus_lab.course.steps.rerun import rerun
 from consensus_lab.language import sentences
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.presentation.picture import Chip
@@ -19,12 +20,11 @@ from consensus_lab.protocols.three_phase_commit.teaching import wrong_variants a
 from consensus_lab.protocols.two_phase_commit.messages import Commit
 from consensus_lab.protocols.two_phase_commit.variants import PresumedAbortCoordinator
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.scenarios.catalogue import scenario_files
 from consensus_lab.scenarios.narration import Fold
+from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_scenario import scenario_text
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 from consensus_lab.scenarios.script import ScriptError
-from consensus_lab.steps.rerun import rerun
 
 SCRIPT = """\
 submit coordinator Begin

@@ -17,14 +17,14 @@ from consensus_lab.protocols import paxos, three_phase_commit
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Prepare
 from consensus_lab.protocols.paxos.teaching.wrong_variants import ForgetPromise
-from consensus_lab.scenarios.catalogue import protocol, protocols
+from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
 from consensus_lab.sim.coverage import watching
 from tests.alone import in_a_new_process
 
 PLAY_ONE = """
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.fuzz.shortening import Player, steps_of
-from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.protocols.paxos.teaching.wrong_variants import ForgetPromise
 cast = protocol("paxos").cast(acceptor=ForgetPromise)
 campaign = Campaign(cast, menu_of(cast))

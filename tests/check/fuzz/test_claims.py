@@ -9,7 +9,7 @@ from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Cast, Process, View, invariant, message, summary, upon
 from consensus_lab.protocols.paxos.acceptor import Acceptor
-from consensus_lab.scenarios.catalogue import protocol
+from consensus_lab.scenarios.plugins.catalogue import protocol
 
 SEEDS = range(1, 41)
 

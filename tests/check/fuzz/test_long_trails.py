@@ -1,6 +1,6 @@
 """The adversary's record of a long run is complete, and is not nested so deeply that a browser cannot free it."""
 
-from consensus_lab.check.fuzz.scene import SearchState
+from consensus_lab.check.fuzz.search_state import SearchState
 from consensus_lab.protocols.replicated_log import cast
 
 STEPS = 500

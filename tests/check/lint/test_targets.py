@@ -8,10 +8,10 @@ from click.testing import CliRunner, Result
 from consensus_lab.check.lint.targets import lint_file
 from consensus_lab.cli import main
 from consensus_lab.cli.grade_report import report_lines
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import Report
-from consensus_lab.scenarios.catalogue import protocols
-from consensus_lab.work.opening import open_workbook
+from consensus_lab.scenarios.plugins.catalogue import protocols
 from tests.shipped_lessons import copy_lesson
 
 pytestmark = pytest.mark.long

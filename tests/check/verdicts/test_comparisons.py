@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 
-from consensus_lab.check.watched_comparisons import Compared, Comparison
+from consensus_lab.check.vacuity.watched_comparisons import Compared, Comparison
 from consensus_lab.cli import main
 
 MODEL = """

@@ -14,7 +14,7 @@ from consensus_lab.check.fuzz import Campaign
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Context, Invariant, Process, View, message, summary, upon
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.on_tcp.cluster import Aftermath
+from consensus_lab.net.on_tcp.cluster import Aftermath
 from consensus_lab.protocols import paxos, two_phase_commit
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.pickers import Seeded

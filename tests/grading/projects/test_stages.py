@@ -12,17 +12,17 @@ import pytest
 from click import unstyle
 from click.testing import CliRunner, Result
 
-from consensus_lab.classroom.autograder import results
 from consensus_lab.cli import grade_report, main
 from consensus_lab.cli.learn import present_workbook
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.classroom.autograder import results
+from consensus_lab.course.sweep.kinds import grade_submission
 from consensus_lab.grading.grade import grade, grade_stages
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.projects import project_check
 from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner.child_process import started
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.sweep.kinds import grade_submission
 from tests.work.students import found_in
 
 long = pytest.mark.long

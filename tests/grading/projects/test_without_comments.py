@@ -6,13 +6,13 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.classroom.autograder import answers_for
+from consensus_lab.course.classroom.autograder import answers_for
+from consensus_lab.course.work import reader
+from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of, lessons
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.site.browser.grading.folders import opened
-from consensus_lab.work import reader
-from consensus_lab.work.packs import pack
 from tests.work.students import found_in
 
 LOG, STORE = find_lesson("log"), find_lesson("store")

@@ -7,7 +7,7 @@ from consensus_lab.kernel.notation import parse, render, same_values, vocabulary
 from consensus_lab.protocols.paxos import cast, messages
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Promise, Propose
 from consensus_lab.protocols.paxos.teaching.wrong_variants import NoPromiseCheck
-from consensus_lab.scenarios.catalogue import make_cast
+from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.user_files import BadCast
 
 

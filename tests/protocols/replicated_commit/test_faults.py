@@ -13,8 +13,8 @@ from consensus_lab.protocols.replicated_commit.shard import Shard
 from consensus_lab.protocols.replicated_commit.teaching import wrong_variants as wrong
 from consensus_lab.protocols.replicated_commit.teaching.cast import cast
 from consensus_lab.protocols.replicated_commit.teaching.reading import leaders_of, replicas_of
-from consensus_lab.scenarios.catalogue import words_on_the_wire
-from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.plugins.catalogue import words_on_the_wire
+from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.sim import Crash, World
 from consensus_lab.sim.pickers import Seeded, play

@@ -4,7 +4,7 @@ from itertools import combinations, product
 
 import pytest
 
-from consensus_lab.board.verdicts import verdicts_of
+from consensus_lab.board.partition_sides import verdicts_of
 from consensus_lab.check import explore
 from consensus_lab.grading.exercise_checks import script, storm
 from consensus_lab.protocols.three_phase_commit import cast

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from consensus_lab.net.journal import Journal
-from consensus_lab.on_tcp import role_main
+from consensus_lab.net.on_tcp import role_main
 from consensus_lab.protocols.two_phase_commit.messages import Commit
 
 

@@ -14,9 +14,9 @@ from consensus_lab.kernel import Cast
 from consensus_lab.net.errors import NetError
 from consensus_lab.net.events import Ran, Stopped, Up
 from consensus_lab.net.journal import MAGIC
-from consensus_lab.on_tcp import cluster
-from consensus_lab.on_tcp import cluster as asking
-from consensus_lab.on_tcp.cluster import PROGRAM, Cluster, ClusterError, run_on_tcp
+from consensus_lab.net.on_tcp import cluster
+from consensus_lab.net.on_tcp import cluster as asking
+from consensus_lab.net.on_tcp.cluster import PROGRAM, Cluster, ClusterError, run_on_tcp
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.two_phase_commit import VARIANTS, cast
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Begin, Commit

@@ -6,7 +6,7 @@ from itertools import permutations
 import pytest
 
 from consensus_lab.net.events import Decided, Event, Ran
-from consensus_lab.on_tcp.cluster import KnownDecisions
+from consensus_lab.net.on_tcp.cluster import KnownDecisions
 from consensus_lab.protocols import multi_paxos, two_phase_commit, zab
 from consensus_lab.protocols.multi_paxos.messages import NOOP, Chosen, Installed
 from consensus_lab.protocols.two_phase_commit.messages import Abort, Commit

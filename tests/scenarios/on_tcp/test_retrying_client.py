@@ -4,7 +4,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Decision
 from consensus_lab.net.events import Answered
-from consensus_lab.on_tcp.cluster import CLIENT_PATIENCE, RetryingClient
+from consensus_lab.net.on_tcp.cluster import CLIENT_PATIENCE, RetryingClient
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.messages import ConnectionLoss, Increment, Response, Total, Txn, WriteRequest, Zxid
 

@@ -20,8 +20,8 @@ from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.trials.plans import variant_of
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.catalogue import make_cast, protocols
-from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.plugins.catalogue import make_cast, protocols
+from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.live_story import as_written

@@ -2,9 +2,9 @@
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.steps.methods import with_method
 from consensus_lab.zookeeper.teaching.own_server.site_lock import played, played_on_own_servers
 from consensus_lab.zookeeper.teaching.own_server.written import step_with
 

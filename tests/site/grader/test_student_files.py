@@ -7,9 +7,9 @@ from base64 import b64decode, b64encode
 
 import pytest
 
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.site.browser.grading.calls import answer
-from consensus_lab.work.opening import open_workbook
 from tests.work.students import found_in
 
 TEXT = find_lesson("ping").read("exercise.py") + "# café\n"

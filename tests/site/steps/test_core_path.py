@@ -6,11 +6,11 @@ lesson. test_own_zookeeper.py has the end of the path.
 
 import pytest
 
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.methods import starting_method
+from consensus_lab.course.steps.own_rules import own_boards
+from consensus_lab.course.turns.files import load_turn
 from consensus_lab.grading.lessons import Lesson, find_lesson
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import starting_method
-from consensus_lab.steps.own_rules import own_boards
-from consensus_lab.turns.files import load_turn
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, VERDICT, Place, StepOnPage
 from tests.site.waiting import until

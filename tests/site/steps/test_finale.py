@@ -4,9 +4,9 @@ from collections.abc import Collection
 
 import pytest
 
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.steps.path import path_units, stops
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.steps.path import path_units, stops
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place
 from tests.site.steps.test_next_action import arrive_at

@@ -5,7 +5,7 @@ test_core_path.py checks the laptop's window for the verdicts of tests, which ne
 
 import pytest
 
-from consensus_lab.steps.units import units
+from consensus_lab.course.steps.units import units
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, ON_ANOTHER_PAGE, OUT_OF_SIGHT, PATIENCE, TABLET, WITHOUT_PYTHON
 

@@ -5,8 +5,8 @@ import subprocess
 
 import pytest
 
+from consensus_lab.course.steps.methods import body_of, is_unwritten, with_method
 from consensus_lab.grading.lessons import find_lesson, lessons
-from consensus_lab.steps.methods import body_of, is_unwritten, with_method
 from tests.conftest import REPO, needs
 from tests.steps.sample_files import NAME, SAMPLES, VALID, sample
 

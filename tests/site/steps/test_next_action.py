@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.steps.path import path_units, stop_of, stops
-from consensus_lab.steps.units import unit_named
+from consensus_lab.course.steps.path import path_units, stop_of, stops
+from consensus_lab.course.steps.units import unit_named
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place
 from tests.site.steps.test_step import editor_of

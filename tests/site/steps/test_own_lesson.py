@@ -11,6 +11,7 @@ import pytest
 from bs4 import BeautifulSoup
 from selenium.webdriver import Keys
 
+from consensus_lab.course.steps.methods import method_in
 from consensus_lab.site.build import build
 from consensus_lab.site.cache.parts import is_cacheable, make
 from consensus_lab.site.cache.store import Product
@@ -21,7 +22,6 @@ from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.renderer import renderer_for
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.escaping import without_html
-from consensus_lab.steps.methods import method_in
 from tests.site.conftest import Quiet
 from tests.site.steps.learner import Place, StepOnPage
 from tests.site.workbench.student import Student

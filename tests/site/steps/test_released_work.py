@@ -4,10 +4,10 @@ import json
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, starting_method
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, starting_method
 from tests.conftest import REPO
 from tests.site.conftest import look
 from tests.site.steps.learner import StepOnPage

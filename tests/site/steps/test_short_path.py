@@ -3,10 +3,10 @@
 import pytest
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.methods import method_in
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.files import Step
-from consensus_lab.steps.methods import method_in
-from consensus_lab.steps.units import unit_named
 from tests.site.conftest import drain, look
 from tests.site.steps.learner import LAPTOP, Place, StepOnPage
 from tests.site.steps.test_core_path import answer_the_story, take_the_turn, write_the_rule

@@ -7,11 +7,11 @@ import pytest
 from selenium.webdriver import ActionChains
 from selenium.webdriver.common.keys import Keys
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import is_unwritten, method_in, with_method
+from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import is_unwritten, method_in, with_method
-from consensus_lab.work.reader import opened
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
 from tests.site.steps.learner import FIELD, PASTE, VERDICT, WITHOUT_PYTHON, Place, StepOnPage

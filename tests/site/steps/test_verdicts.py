@@ -2,8 +2,8 @@
 
 import pytest
 
+from consensus_lab.course.steps.methods import method_in
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.methods import method_in
 from tests.site.steps.learner import StepOnPage
 
 pytestmark = pytest.mark.long

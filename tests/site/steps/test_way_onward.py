@@ -4,14 +4,14 @@ from html import unescape
 
 import pytest
 
+from consensus_lab.course.steps.path import destination_of, path_units, stops
+from consensus_lab.course.steps.units import unit_named, units
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.site.chapters import address_of
 from consensus_lab.site.workbench.step_html import ending_html
 from consensus_lab.site.workbench.step_markers import counted_steps
 from consensus_lab.site.workbench.way_onward import way_onward
-from consensus_lab.steps.path import destination_of, path_units, stops
-from consensus_lab.steps.units import unit_named, units
 from tests.site.steps.learner import Place
 from tests.site.steps.test_step import editor_of
 from tests.site.waiting import until

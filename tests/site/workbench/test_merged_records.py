@@ -6,8 +6,8 @@ from random import Random
 
 import pytest
 
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.site.sources import SOURCES
-from consensus_lab.steps.methods import with_method
 from tests.conftest import REPO
 from tests.site.workbench.student import PING, SHIPPED
 from tests.site.workbench.test_stored_work import NO_PYTHON, before_each_page

@@ -8,16 +8,16 @@ import signal
 import sys
 from pathlib import Path
 
+from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.methods import method_in
+from consensus_lab.course.steps.units import unit_of
+from consensus_lab.course.turns.files import load_turn
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.predictions import Story
 from consensus_lab.grading.stories.questions import stories_of
-from consensus_lab.steps.files import Step
-from consensus_lab.steps.methods import method_in
-from consensus_lab.steps.units import unit_of
-from consensus_lab.tui.steps.progress import has_rule
-from consensus_lab.tui.steps.turn import PlayedTurn
-from consensus_lab.tui.steps.walk import OpenStep, is_rule_last
-from consensus_lab.turns.files import load_turn
+from consensus_lab.tui.course.progress import has_rule
+from consensus_lab.tui.course.turn import PlayedTurn
+from consensus_lab.tui.course.walk import OpenStep, is_rule_last
 from tests.conftest import needs
 from tests.tui.terminal import Terminal
 

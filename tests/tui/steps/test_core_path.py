@@ -13,13 +13,13 @@ from contextlib import closing
 import pytest
 
 from consensus_lab.board.tour import tour_stops
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.own_rules import board_for
+from consensus_lab.course.steps.path import path_lessons, path_units
+from consensus_lab.course.steps.units import unit_named
+from consensus_lab.course.work.opening import workbook_of
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.own_rules import board_for
-from consensus_lab.steps.path import path_lessons, path_units
-from consensus_lab.steps.units import unit_named
-from consensus_lab.tui.steps.progress import has_rule
-from consensus_lab.work.opening import workbook_of
+from consensus_lab.tui.course.progress import has_rule
 from consensus_lab.zookeeper.teaching.own_server.parts import RULES
 from tests.tui.steps.terminal_learner import Learner, take_the_step
 

@@ -10,24 +10,24 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, starting_method, with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, starting_method, with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import unit_named
 from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.course import PREFIX, SYSTEM
+from consensus_lab.tui.course.ending import Ending
+from consensus_lab.tui.course.entries import path_map
+from consensus_lab.tui.course.pages import ending_page
+from consensus_lab.tui.course.panels import Handout
+from consensus_lab.tui.course.progress import ENDING, Place, Progress, learners_units
+from consensus_lab.tui.course.walk import Walk
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens import again
 from consensus_lab.tui.screens.catalogue import Catalogue
-from consensus_lab.tui.steps import PREFIX, SYSTEM
-from consensus_lab.tui.steps.ending import Ending
-from consensus_lab.tui.steps.entries import path_map
-from consensus_lab.tui.steps.pages import ending_page
-from consensus_lab.tui.steps.panels import Handout
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress, learners_units
-from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
 from tests.shipped_lessons import copy_lesson
 from tests.steps.own_lesson import invoke

@@ -13,12 +13,12 @@ from random import Random
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders
 from consensus_lab.grading import workbook
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.work.folders import Folders
+from consensus_lab.tui.course.draft import Draft
 from tests.steps.sample_files import NAME, NEXT, SAMPLES, VALID
 
 LESSON = find_lesson("two-phase-commit")

@@ -8,25 +8,25 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.path import path_lessons
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import LessonStep, Unit
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.path import path_lessons
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import LessonStep, Unit
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.start import StartPage
-from consensus_lab.tui.steps import PREFIX
-from consensus_lab.tui.steps.entries import path_map
-from consensus_lab.tui.steps.pages import step_page
-from consensus_lab.tui.steps.panels import Handout, Projector
-from consensus_lab.tui.steps.progress import Place, Progress, learners_units
-from consensus_lab.tui.steps.prose import prose
-from consensus_lab.tui.steps.replayer import Film
-from consensus_lab.tui.steps.walk import Part, Walk
+from consensus_lab.tui.course import PREFIX
+from consensus_lab.tui.course.entries import path_map
+from consensus_lab.tui.course.pages import step_page
+from consensus_lab.tui.course.panels import Handout, Projector
+from consensus_lab.tui.course.progress import Place, Progress, learners_units
+from consensus_lab.tui.course.prose import prose
+from consensus_lab.tui.course.replayer import Film
+from consensus_lab.tui.course.walk import Part, Walk
 from tests.sentences.untranslated import english_phrases
 from tests.shipped_lessons import copy_lesson
 

@@ -8,15 +8,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import with_method
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.stories.questions import choices_in, stories_of
 from consensus_lab.grading.workbook import start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import with_method
+from consensus_lab.tui.course.predicting import PredictionScreen
+from consensus_lab.tui.course.progress import Place
+from consensus_lab.tui.course.walk import Walk
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.steps.predicting import PredictionScreen
-from consensus_lab.tui.steps.progress import Place
-from consensus_lab.tui.steps.walk import Walk
 from tests.patience import PATIENCE
 from tests.tui.screens import on_screen, running, screen_text, typed
 

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders, for_learner
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading import workbook
 from consensus_lab.grading.lessons import HOMES, Lesson, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, with_method
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.work.folders import Folders, for_learner
-from consensus_lab.work.opening import open_workbook
+from consensus_lab.tui.course.draft import Draft
 from tests.shipped_lessons import copy_lesson
 
 LESSON = find_lesson("two-phase-commit")

@@ -9,22 +9,22 @@ from textual import events
 
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.board.tour_story import TOUR
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import course, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.scenarios.chapters import chapters
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import unit_named
+from consensus_lab.scenarios.plugins.chapters import chapters
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, LETTERS, NOT_BEGUN, mark_meanings
 from consensus_lab.tui.board.start import StartPage
+from consensus_lab.tui.course import CONTINUE, PREFIX
+from consensus_lab.tui.course.entries import path_map
+from consensus_lab.tui.course.progress import Place, Progress
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.catalogue import Catalogue
-from consensus_lab.tui.steps import CONTINUE, PREFIX
-from consensus_lab.tui.steps.entries import path_map
-from consensus_lab.tui.steps.progress import Place, Progress
 from tests.shipped_lessons import copy_lesson
 from tests.tui.screens import on_screen, running, screen_text, typed
 
@@ -145,8 +145,8 @@ def test_a_teachers_lesson_without_steps_is_in_sight(progress: Progress):
 def test_a_kit_shows_only_what_it_has(progress: Progress, monkeypatch: pytest.MonkeyPatch, names: tuple[str, ...]):
     kit = tuple(map(find_lesson, names))
     for name in ("path.lessons", "path.course", "units.lessons", "units.course"):
-        monkeypatch.setattr(f"consensus_lab.steps.{name}", lambda: kit)
-    monkeypatch.setattr("consensus_lab.tui.steps.entries.course", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.{name}", lambda: kit)
+    monkeypatch.setattr("consensus_lab.tui.course.entries.course", lambda: kit)
     path = path_map(progress)
     assert set(path.rows) == {TOUR, *(PREFIX + lesson.name for lesson in kit)}
     text = StartPage(path=path).sheet(80, 24).plain()

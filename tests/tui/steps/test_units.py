@@ -9,24 +9,24 @@ from textual import events
 
 from consensus_lab.cli.learn import unit_or_workbooks
 from consensus_lab.cli.learn_session import LearnSession
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import is_unwritten, method_in, starting_method, with_method
+from consensus_lab.course.steps.path import stops
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.steps.units import listed_units, unit_named
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import is_unwritten, method_in, starting_method, with_method
-from consensus_lab.steps.path import stops
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.steps.units import listed_units, unit_named
 from consensus_lab.tui.board.start import StartPage
+from consensus_lab.tui.course import ENTRANCE, PREFIX
+from consensus_lab.tui.course.draft import Draft
+from consensus_lab.tui.course.ending import Ending
+from consensus_lab.tui.course.entries import path_map, place_named
+from consensus_lab.tui.course.progress import ENDING, Place, Progress
+from consensus_lab.tui.course.shell import Shell
+from consensus_lab.tui.course.walk import Part, Walk
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.steps import ENTRANCE, PREFIX
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.tui.steps.ending import Ending
-from consensus_lab.tui.steps.entries import path_map, place_named
-from consensus_lab.tui.steps.progress import ENDING, Place, Progress
-from consensus_lab.tui.steps.shell import Shell
-from consensus_lab.tui.steps.walk import Part, Walk
 from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
 
@@ -65,7 +65,7 @@ def test_each_step_is_saved_in_its_own_lesson(progress: Progress):
 def test_a_kit_with_one_lesson_has_only_its_steps(progress: Progress, monkeypatch: pytest.MonkeyPatch):
     kit = (find_lesson("sessions"),)
     for name in ("path.lessons", "path.course", "units.lessons", "units.course"):
-        monkeypatch.setattr(f"consensus_lab.steps.{name}", lambda: kit)
+        monkeypatch.setattr(f"consensus_lab.course.steps.{name}", lambda: kit)
     assert {step for unit in listed_units() for _, step in unit.all} == set(steps_of(kit[0]).all)
     assert path_map(progress).current == PREFIX + "09_sessions"
     for unit in listed_units():

@@ -10,11 +10,11 @@ import pytest
 
 from consensus_lab.grading import workbook
 from consensus_lab.tui import printing_unsaved_rules
-from consensus_lab.tui.steps import versions
-from consensus_lab.tui.steps.progress import Place
-from consensus_lab.tui.steps.unsaved import UnsavedDialog
-from consensus_lab.tui.steps.walk import Walk
-from consensus_lab.tui.steps.writing import WritingScreen
+from consensus_lab.tui.course import versions
+from consensus_lab.tui.course.progress import Place
+from consensus_lab.tui.course.unsaved import UnsavedDialog
+from consensus_lab.tui.course.walk import Walk
+from consensus_lab.tui.course.writing import WritingScreen
 from tests.tui.screens import on_screen
 from tests.tui.steps.test_saved_work import MINE, THEIRS, draft_of, edit_elsewhere
 from tests.tui.steps.test_writing import LESSON, STEP, in_editor, saved

@@ -12,24 +12,24 @@ import pytest
 from textual import events
 from textual.pilot import Pilot
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import method_in, with_method
+from consensus_lab.course.work.folders import Folders
+from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.runner import warm_process
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.time_limit import ticking_by_thread
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.tui import refusing_input
+from consensus_lab.tui.course.entries import walk_for
+from consensus_lab.tui.course.keys import prediction_keys, step_keys, writing_keys
+from consensus_lab.tui.course.progress import ENDING, Place, learners_units
+from consensus_lab.tui.course.walk import Walk
+from consensus_lab.tui.course.writing import WritingScreen
 from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.steps.entries import walk_for
-from consensus_lab.tui.steps.keys import prediction_keys, step_keys, writing_keys
-from consensus_lab.tui.steps.progress import ENDING, Place, learners_units
-from consensus_lab.tui.steps.walk import Walk
-from consensus_lab.tui.steps.writing import WritingScreen
-from consensus_lab.work.folders import Folders
-from consensus_lab.work.opening import open_workbook
 from tests.patience import PATIENCE
 from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed

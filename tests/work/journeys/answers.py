@@ -7,8 +7,8 @@ import textwrap
 from pathlib import Path
 from typing import NamedTuple
 
+from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.methods import method_in, with_method
 
 PING = "00_ping"
 WITH_STEPS = "01_two_phase_commit"

@@ -7,11 +7,11 @@ import json
 import sys
 from contextlib import closing
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.work.folders import Folders
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.files import steps_of
-from consensus_lab.tui.steps.draft import Draft
-from consensus_lab.tui.steps.examiner import Examiner
-from consensus_lab.work.folders import Folders
+from consensus_lab.tui.course.draft import Draft
+from consensus_lab.tui.course.examiner import Examiner
 
 
 def main(lesson_name: str, exercise: str, rule: str) -> None:

@@ -1,8 +1,8 @@
 """The boards say what a faulty client library or server has done, and not what a correct one would have done."""
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.replay import replay
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.replay import replay
 from tests.zookeeper.teaching.test_insides import deck, texts_in
 
 

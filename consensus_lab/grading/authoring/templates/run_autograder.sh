@@ -2,4 +2,4 @@
 # Runs for each submission. AUTOGRADER is set only to try this elsewhere.
 home=${AUTOGRADER:-/autograder}
 export PYTHONPATH="$home/source"
-exec "${PYTHON:-$home/venv/bin/python}" -P -m consensus_lab.classroom.autograder "$home" @ASSIGNED@
+exec "${PYTHON:-$home/venv/bin/python}" -P -m consensus_lab.course.classroom.autograder "$home" @ASSIGNED@

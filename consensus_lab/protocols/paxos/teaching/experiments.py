@@ -12,8 +12,8 @@ from consensus_lab.protocols.voting.teaching.experiments import (
     proposal_for,
     proposers_of,
 )
-from consensus_lab.scenarios.catalogue import settings_of
 from consensus_lab.scenarios.free.offered import Experiment
+from consensus_lab.scenarios.plugins.catalogue import settings_of
 from consensus_lab.sim import World, WorldStep
 
 

@@ -19,6 +19,7 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.course.work.packs import MODULE
 from consensus_lab.grading.grade import GraderFailed
 from consensus_lab.grading.judged import survived
 from consensus_lab.grading.lessons import Lesson, find_lesson
@@ -31,7 +32,6 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import RuleFailed
-from consensus_lab.work.packs import MODULE
 
 HOME = Path("/home/pyodide")
 LATE_IMPORTS = (

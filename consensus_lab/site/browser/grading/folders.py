@@ -13,6 +13,25 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.course.steps.earlier_work import EarlierFile, filler_of
+from consensus_lab.course.steps.methods import rule_at
+from consensus_lab.course.work.ancestry import Fingerprint
+from consensus_lab.course.work.answers import Work
+from consensus_lab.course.work.archives import destination_for
+from consensus_lab.course.work.course_files import is_course_secret
+from consensus_lab.course.work.exports import Record, files_of_record, write_files
+from consensus_lab.course.work.loading_check import LoadingCheck, check_by_loading
+from consensus_lab.course.work.packs import (
+    ANSWERS,
+    MODULE,
+    PROGRESS,
+    ancestors_of_a_copy,
+    name_of_pack,
+    pack,
+    pack_lessons,
+)
+from consensus_lab.course.work.progress import cost_of_half_written, half_written_notes
+from consensus_lab.course.work.reader import chosen_in, read_work
 from consensus_lab.grading.exercise_text import Flaw, set_aside_broken
 from consensus_lab.grading.lessons import FILES
 from consensus_lab.grading.projects.used_files import companions, handed_in_as
@@ -23,17 +42,6 @@ from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_text
 from consensus_lab.site.browser.grading.importing import merged_record
-from consensus_lab.steps.earlier_work import EarlierFile, filler_of
-from consensus_lab.steps.methods import rule_at
-from consensus_lab.work.ancestry import Fingerprint
-from consensus_lab.work.answers import Work
-from consensus_lab.work.archives import destination_for
-from consensus_lab.work.course_files import is_course_secret
-from consensus_lab.work.exports import Record, files_of_record, write_files
-from consensus_lab.work.loading_check import LoadingCheck, check_by_loading
-from consensus_lab.work.packs import ANSWERS, MODULE, PROGRESS, ancestors_of_a_copy, name_of_pack, pack, pack_lessons
-from consensus_lab.work.progress import cost_of_half_written, half_written_notes
-from consensus_lab.work.reader import chosen_in, read_work
 
 Json = dict[str, Any]
 

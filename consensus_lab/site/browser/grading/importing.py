@@ -1,4 +1,4 @@
-"""Lets a page use `work.merging`. It translates between the browser's records and the two sides of a merge."""
+"""Lets a page use `course.work.merging`. It translates between the browser's records and the two sides of a merge."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from consensus_lab.course.steps.files import Step
+from consensus_lab.course.work.exports import ancestors_in, write_files
+from consensus_lab.course.work.merging import Copy, Verdict, merged
+from consensus_lab.course.work.moving_answers import Texts, is_tested_alike
+from consensus_lab.course.work.packs import ANSWERS
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.files import Step
-from consensus_lab.work.exports import ancestors_in, write_files
-from consensus_lab.work.merging import Copy, Verdict, merged
-from consensus_lab.work.moving_answers import Texts, is_tested_alike
-from consensus_lab.work.packs import ANSWERS
 
 Json = dict[str, Any]
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 import json
 from typing import Any
 
+from consensus_lab.course.steps.harm import search_for_harm
+from consensus_lab.course.steps.own_rules import own_board
 from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
@@ -19,8 +21,6 @@ from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.grading.step_replay import notice_of_missing_rules
 from consensus_lab.site.browser.lesson_boards import exported_run, with_prints
 from consensus_lab.site.browser.live_story import LiveStory
-from consensus_lab.steps.harm import search_for_harm
-from consensus_lab.steps.own_rules import own_board
 
 Json = dict[str, Any]
 

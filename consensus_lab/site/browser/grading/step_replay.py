@@ -6,6 +6,12 @@ from typing import Any
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.export import Rendition
+from consensus_lab.course.steps.exercise_code import ExerciseCode
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
+from consensus_lab.course.steps.own_rules import FILE, class_in_role, own_board, parts_of
+from consensus_lab.course.steps.replay import Unrepeatable, replay, story_of
+from consensus_lab.course.work.written import rule_names
 from consensus_lab.grading.exercise_text import (
     blocks_of,
     class_block,
@@ -18,12 +24,6 @@ from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.browser.lesson_boards import exported_run
-from consensus_lab.steps.exercise_code import ExerciseCode
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
-from consensus_lab.steps.own_rules import FILE, class_in_role, own_board, parts_of
-from consensus_lab.steps.replay import Unrepeatable, replay, story_of
-from consensus_lab.work.written import rule_names
 
 
 def with_imports(workbook: Workbook, exercise: str) -> dict[str, str]:

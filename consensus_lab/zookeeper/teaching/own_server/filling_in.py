@@ -9,14 +9,14 @@ from __future__ import annotations
 import ast
 from collections.abc import Collection, Iterator, Mapping
 
+from consensus_lab.course.steps.earlier_work import EarlierFile, Filled, report_on
+from consensus_lab.course.steps.exercise_code import ExerciseCode, class_in, methods_of
+from consensus_lab.course.steps.methods import INDENT, indent_in, is_unwritten, method_in, reindented, with_method
 from consensus_lab.grading.admission import both_define
 from consensus_lab.grading.exercise_text import Function, first_line_of, parse
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.own_modules import outside_modules
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.earlier_work import EarlierFile, Filled, report_on
-from consensus_lab.steps.exercise_code import ExerciseCode, class_in, methods_of
-from consensus_lab.steps.methods import INDENT, indent_in, is_unwritten, method_in, reindented, with_method
 from consensus_lab.zookeeper.teaching.own_server.class_list import (
     EARLIER_LESSONS,
     Entry,

@@ -18,6 +18,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
+from consensus_lab.course.work.packs import MODULE
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.lessons import lessons as installed_lessons
 from consensus_lab.grading.workbook import Workbook
@@ -29,7 +30,6 @@ from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.faults import Crash, Pause, Reset, Resume
 from consensus_lab.sim.moves import Deliver, StartHeartbeats, Submit
 from consensus_lab.sim.pickers import Seeded, steps_of
-from consensus_lab.work.packs import MODULE
 from consensus_lab.zookeeper.client import NodeExistsError, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.core.database import Database

@@ -1,4 +1,4 @@
-"""Finds the server rules that a learner has written: in a file of classes, or in any form that `work.reader` reads.
+"""Finds the server rules that a learner has written: in a file of classes, or in any form of a student's work.
 
 The work on a lesson is only read here, and none of its code runs before `OwnRules.classes` is called. Any other Python
 file has to be run, because only the bases of its classes tell which of them belong in a server.
@@ -12,6 +12,13 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import ClassVar, Literal, NamedTuple
 
+from consensus_lab.course.steps.exercise_code import ExerciseCode
+from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.steps.path import stop_of
+from consensus_lab.course.steps.units import Unit, unit_of
+from consensus_lab.course.work.answers import Work
+from consensus_lab.course.work.reader import is_archive, opened
 from consensus_lab.grading.admission import refuse
 from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
@@ -19,13 +26,6 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.user_files import python_name, read_text
 from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
-from consensus_lab.steps.exercise_code import ExerciseCode
-from consensus_lab.steps.files import Step, steps_of
-from consensus_lab.steps.methods import with_method
-from consensus_lab.steps.path import stop_of
-from consensus_lab.steps.units import Unit, unit_of
-from consensus_lab.work.answers import Work
-from consensus_lab.work.reader import is_archive, opened
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.admission import remedies_for, remedy_for

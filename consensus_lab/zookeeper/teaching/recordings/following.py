@@ -31,8 +31,8 @@ from consensus_lab.zookeeper.serve.event_files import Reader
 from consensus_lab.zookeeper.teaching.recordings import forgetting, recording
 from consensus_lab.zookeeper.teaching.recordings.bursts import Folding
 from consensus_lab.zookeeper.teaching.recordings.merging import SOON, Merging
-from consensus_lab.zookeeper.teaching.recordings.own_rules import stand_in_with
 from consensus_lab.zookeeper.teaching.recordings.recording import ENDS, Entry, read_line, read_recordings
+from consensus_lab.zookeeper.teaching.recordings.stand_in_rules import stand_in_with
 from consensus_lab.zookeeper.teaching.recordings.znodes import (
     Changes,
     boards_of,

@@ -87,7 +87,7 @@ class Compact(Described):
 # -- from a client -----------------------------------------------------------------------------------------------------
 # The method `action` says in words what the sender of a message does. A simple message only sets `does`, a template for
 # those words. `key_fields` are the fields that a short label shows. When a story is replayed on another recipe,
-# messages of one `family` stand for each other; see steps/pacing.py.
+# messages of one `family` stand for each other; see course/steps/pacing.py.
 
 KINDS = {
     CreateMode.PERSISTENT: "",

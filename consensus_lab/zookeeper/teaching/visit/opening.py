@@ -12,10 +12,10 @@ from pathlib import Path
 import click
 
 from consensus_lab import tui
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.preferences import Preferences
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble
 from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock

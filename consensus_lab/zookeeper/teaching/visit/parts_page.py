@@ -15,7 +15,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
-from consensus_lab.tui.steps.layout import heading
+from consensus_lab.tui.course.layout import heading
 from consensus_lab.zookeeper.teaching.own_server.blame import disclaimer
 from consensus_lab.zookeeper.teaching.own_server.parts import PARTS, RULES, ServerPart, ServerRule
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, step_with

@@ -15,19 +15,19 @@ from textual.binding import Binding, BindingType
 
 from consensus_lab import tui
 from consensus_lab.board.terminal import Span, motion_seconds
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.lecture import BlankScreen
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.page import Listed
 from consensus_lab.tui.board.screen import MOVING_SHARE
 from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.course.layout import WordRoom, heading, picture_page
+from consensus_lab.tui.course.prose import paragraph, verbatim
 from consensus_lab.tui.keys import Groups, Key
 from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
-from consensus_lab.tui.steps.layout import WordRoom, heading, picture_page
-from consensus_lab.tui.steps.prose import paragraph, verbatim
 from consensus_lab.zookeeper.teaching.own_server.blame import summary_of, with_suspects
 from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_RULES, REPEATED, RULES, ServerPart
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule, unit_with

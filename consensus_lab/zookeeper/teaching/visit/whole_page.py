@@ -11,7 +11,7 @@ from consensus_lab.board.text import shortened
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.language.typed_commands import runnable
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
-from consensus_lab.tui.steps.layout import heading
+from consensus_lab.tui.course.layout import heading
 from consensus_lab.zookeeper.teaching.own_server.parts import GIVEN_LOCK_RULE, LOCK, LOCK_RULES, ServerPart
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, WrittenRule
 from consensus_lab.zookeeper.teaching.visit.parts_page import (

@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
+from consensus_lab.course.steps.path import next_project
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.path import next_project
-from consensus_lab.steps.preferences import Preferences
 from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.sheet import Sheet
-from consensus_lab.work.folders import Folders
 from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
 from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, GuideScreen, VisitApp, VisitScreen, trouble_of

@@ -1,4 +1,4 @@
-// Notes which copies a record was continued from. consensus_lab/work/ancestry.py explains this, and has the same checksum.
+// Notes which copies a record was continued from. consensus_lab/course/work/ancestry.py explains this, and has the same checksum.
 (function (lab) {
   "use strict";
 

@@ -111,7 +111,7 @@
   }
 
   /**
-   * Promises a line for each unit that is begun, and one for each other lesson. consensus_lab/work/unit_progress.py has the rule.
+   * Promises a line for each unit that is begun, and one for each other lesson. consensus_lab/course/work/unit_progress.py has the rule.
    * @param {Record<string, any>} records
    */
   async function countsOf(records) {

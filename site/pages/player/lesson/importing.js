@@ -1,5 +1,5 @@
 // "Import progress" takes the site's export, or a zip that was made to hand in. Both go through the same merge, whose rule
-// is in consensus_lab/work/merging.py. A browser without work of its own has nothing to merge, so an export needs no Python there.
+// is in consensus_lab/course/work/merging.py. A browser without work of its own has nothing to merge, so an export needs no Python there.
 (function (lab) {
   "use strict";
 

@@ -1,5 +1,5 @@
 // What an import does with each field of a lesson's record (storage.js), so that it keeps all that either side has done.
-// Only the answers can conflict. importing.js lets Python choose between them, by the rule in consensus_lab/work/merging.py.
+// Only the answers can conflict. importing.js lets Python choose between them, by the rule in consensus_lab/course/work/merging.py.
 (function (lab) {
   "use strict";
 

@@ -1,5 +1,5 @@
 // Finds the text that a step's editor holds in exercise.py, and puts it back. Each key is saved at once, long before
-// Python has started, so this repeats consensus_lab/steps/methods.py. tests/site/steps/test_methods.py compares the two.
+// Python has started, so this repeats consensus_lab/course/steps/methods.py. tests/site/steps/test_methods.py compares the two.
 (function (lab) {
   "use strict";
 

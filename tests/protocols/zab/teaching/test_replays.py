@@ -2,12 +2,12 @@
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import starting_method, with_method
+from consensus_lab.course.steps.replay import replay
+from consensus_lab.course.turns.stalls import misses_goal
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.protocols.zab.messages import Txn, ZabState
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import starting_method, with_method
-from consensus_lab.steps.replay import replay
-from consensus_lab.turns.stalls import misses_goal
 
 [LESSON] = [lesson for lesson in lessons() if lesson.short == "zab"]
 STEPS = {step.name: step for step in steps_of(LESSON).all if step.start}

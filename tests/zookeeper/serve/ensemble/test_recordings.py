@@ -22,7 +22,7 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.sim import Crash, Pause, Resume, World
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.session import LiveSession
-from consensus_lab.tui.widgets.why import Rule
+from consensus_lab.tui.step_view.widgets.why import Rule
 from consensus_lab.zookeeper.teaching.recordings import following, merging, recording
 from consensus_lab.zookeeper.teaching.recordings.feed import Feed, Window
 from consensus_lab.zookeeper.teaching.recordings.following import Following, newest_ensemble

@@ -24,7 +24,7 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.zab import peer as zab
 from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.server import Settings
-from consensus_lab.scenarios.descriptor import descriptor
+from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of

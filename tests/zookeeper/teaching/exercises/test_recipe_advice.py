@@ -12,14 +12,14 @@ from textwrap import dedent, indent
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.replay import Unrepeatable, replay
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.replay import replay as replay_trace
 from consensus_lab.scenarios.user_modules import load_module
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.replay import Unrepeatable, replay
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.exercises import recipes
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands

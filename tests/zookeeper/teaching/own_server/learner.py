@@ -4,9 +4,9 @@ import json
 import re
 from pathlib import Path
 
+from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
-from consensus_lab.steps.methods import method_in, with_method
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS, LOCK_RULES, REPEATED, RULES, ServerRule
 
 SOLUTION_FILES = [find_lesson(name).folder / SOLUTIONS for name in LESSONS]

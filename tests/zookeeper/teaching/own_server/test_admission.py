@@ -8,17 +8,17 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.earlier_work import fill_in
+from consensus_lab.course.steps.exercise_code import ExerciseCode
+from consensus_lab.course.steps.methods import is_unwritten, method_in, with_method
+from consensus_lab.course.steps.own_rules import PART, own_board
+from consensus_lab.course.steps.replay import replay
 from consensus_lab.grading.admission import fields_of, remedies_for
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_modules import load_class, load_module
 from consensus_lab.site.browser.grading.step_replay import simulated
-from consensus_lab.steps.earlier_work import fill_in
-from consensus_lab.steps.exercise_code import ExerciseCode
-from consensus_lab.steps.methods import is_unwritten, method_in, with_method
-from consensus_lab.steps.own_rules import PART, own_board
-from consensus_lab.steps.replay import replay
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer

@@ -2,9 +2,9 @@
 
 import json
 
+from consensus_lab.course.steps.methods import with_method
+from consensus_lab.course.work.archives import EXPORT_FORMAT
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.steps.methods import with_method
-from consensus_lab.work.archives import EXPORT_FORMAT
 from consensus_lab.zookeeper.teaching.own_server.written import rules_in
 
 

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.course.steps.files import steps_of
+from consensus_lab.course.steps.methods import starting_method
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.steps.files import steps_of
-from consensus_lab.steps.methods import starting_method
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import is_server_class

@@ -10,12 +10,12 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.board.terminal import Span
+from consensus_lab.course.steps.preferences import Preferences
+from consensus_lab.course.work.folders import Folders
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.steps.preferences import Preferences
-from consensus_lab.work.folders import Folders
 from consensus_lab.zookeeper import commands
 from consensus_lab.zookeeper.teaching.own_server.own_lock import lock_in
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS

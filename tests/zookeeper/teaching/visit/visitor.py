@@ -12,7 +12,7 @@ from pathlib import Path
 import psutil
 from textual.pilot import Pilot
 
-from consensus_lab.steps.preferences import Preferences
+from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, rules_in

@@ -8,14 +8,14 @@ from consensus_lab.board.svg import WIDE
 from consensus_lab.board.svg.lanes import Lanes
 from consensus_lab.board.svg.seats import Company
 from consensus_lab.board.terminal import draw
+from consensus_lab.course.steps.rerun import first_violation, rerun
+from consensus_lab.course.turns.files import load_turn
+from consensus_lab.course.turns.moments import moment_of
+from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.kernel import CLIENT
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.site.browser.offers import offers_in
-from consensus_lab.steps.rerun import first_violation, rerun
-from consensus_lab.turns.files import load_turn
-from consensus_lab.turns.moments import moment_of
-from consensus_lab.turns.outcomes import outcome_of
 from consensus_lab.zookeeper.client import Watcher
 from consensus_lab.zookeeper.recipes.configuration import Follower
 from consensus_lab.zookeeper.recipes.naming import Counter

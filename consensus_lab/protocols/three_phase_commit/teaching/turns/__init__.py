@@ -1,1 +1,1 @@
-"""The turns of three-phase commit. consensus_lab/steps/README.md explains the files."""
+"""The turns of three-phase commit. course/steps/README.md explains the files."""

@@ -11,11 +11,11 @@ from itertools import groupby
 from typing import NoReturn
 from weakref import WeakKeyDictionary
 
+from consensus_lab.board.narrator.lines import MARGIN, repeated
 from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written, plain_reason
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
-from consensus_lab.narrator.lines import MARGIN, repeated
 from consensus_lab.presentation.comparison import Section
 from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.debugging import unnoticed
