@@ -60,7 +60,7 @@ test-all: ready-test
 	@$(PYTEST) $(TIMED) -n $(WORKERS) $(ARGS)
 
 soak: ready-test
-	@$(COMPILE) && $(BIN)/python -m tests.soak $(PARTS:%=--part=%) $(SEED:%=--seed=%) $(if $(AGAIN),--again) \
+	@$(COMPILE) && $(BIN)/python -m tests.tools.soak $(PARTS:%=--part=%) $(SEED:%=--seed=%) $(if $(AGAIN),--again) \
 	  $(PYTEST_OPTIONS) -n auto $(ARGS)
 
 soak-fixed: ready-test
@@ -70,48 +70,48 @@ soak-moved: ready-test
 	@$(PYTEST) $(TIMED) -n $(WORKERS) --moved $(ARGS)
 
 test-ensemble: ready-test
-	@$(BIN)/python -m tests.ensemble $(ARGS)
+	@$(BIN)/python -m tests.zookeeper.ensemble $(ARGS)
 
 # A terminal of macOS lets a process open 256 files.
 test-macos: ready-test
-	@ulimit -Sn 256 && export PYTHONPATH="$(CURDIR)/tests/compatibility/macos" && \
+	@ulimit -Sn 256 && export PYTHONPATH="$(CURDIR)/tests/project/compatibility/macos" && \
 	  $(PYTEST) -n auto -m "not long" $(ARGS)
-	$(if $(ARGS),,@$(MAKE) test-macos ARGS=tests/compatibility/live/course.py)
+	$(if $(ARGS),,@$(MAKE) test-macos ARGS=tests/project/compatibility/live/course.py)
 
 test-windows: ready-test
-	@$(BIN)/python -m tests.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
+	@$(BIN)/python -m tests.project.compatibility.wine "$(CACHE)/consensus-lab/wine" $(ARGS)
 
 check: ready-test
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy --strict
 	$(BIN)/lint-imports --no-logo
-	$(BIN)/python -m tests.javascript
-	$(BIN)/python -m pytest -q tests/packaging/test_tree.py tests/packaging/check_templates.py
+	$(BIN)/python -m tests.project.javascript
+	$(BIN)/python -m pytest -q tests/project/packaging/test_tree.py tests/project/packaging/check_templates.py
 
 sentences: ready-test
-	@$(BIN)/python -m tests.sentences $(ARGS)
+	@$(BIN)/python -m tests.language.sentences $(ARGS)
 
 handouts: ready-test
-	@$(BIN)/python -m tests.handouts
+	@$(BIN)/python -m tests.tools.handouts
 
 site book: ready-test
 	@$(BIN)/python -m consensus_lab.site "$(SITE_DIR)" --url "$(SITE_URL)" --edit "$(SITE_EDIT)" $(if $(filter book,$@),--book)
 	@echo "The site is in $(SITE_DIR)$(if $(filter book,$@), with book.pdf and zh/book.pdf)"
 
 bench: ready-test
-	@$(BIN)/python -m tests.bench $(ARGS)
+	@$(BIN)/python -m tests.tools.bench $(ARGS)
 
 fuzz: ready-test
 	@$(PIP) -e '.[fuzz]'
-	@$(BIN)/python -m tests.parsers $(ARGS)
+	@$(BIN)/python -m tests.zookeeper.parsers $(ARGS)
 
 # A release's names are recorded with the oldest supported Python, because newer ones show signatures that it lacks.
 OLDEST_PYTHON ?= python3.14
 OLDEST_VENV   := .venv-$(notdir $(OLDEST_PYTHON))
 release: ready-test
 	@$(MAKE) --no-print-directory ready PYTHON=$(OLDEST_PYTHON) VENV=$(OLDEST_VENV)
-	@$(BIN)/python -m tests.released.new_release "$(COMMIT)" "$(NEXT)" $(OLDEST_VENV)/bin/python
+	@$(BIN)/python -m tests.project.released.new_release "$(COMMIT)" "$(NEXT)" $(OLDEST_VENV)/bin/python
 
 # -- the installation --------------------------------------------------------------------------------------------------
 

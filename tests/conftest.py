@@ -26,7 +26,7 @@ try:
     from consensus_lab.kernel.notation import without_defaults
     from consensus_lab.sim.trace_files import Filing, filing
     from tests import kinds_of_tests
-    from tests.sentences.untranslated import all_translated
+    from tests.language.sentences.untranslated import all_translated
 except ModuleNotFoundError as error:
     stop_for_lack_of(error.name)
 

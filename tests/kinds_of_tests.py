@@ -36,9 +36,9 @@ STEPS_OF_THE_SITE = "tests/site/steps/"
 """A second worker shares its browser among these files in the same way."""
 WITH_THEIR_OWN_SERVER = ("tests/site/test_local_server.py", "tests/site/test_plain_mkdocs.py")
 """These take minutes and need no Python in the browser, so another worker runs them, after the site has been built."""
-OFTEN_WAITING = ("tests/ensemble/", "tests/interop/", "tests/zookeeper/")
+OFTEN_WAITING = ("tests/zookeeper/ensemble/", "tests/zookeeper/interop/", "tests/zookeeper/")
 """Their real servers leave a core unused, which the worker of the built site can take. At the end nobody could."""
-FIRST = (*BUILT_SITE, "tests/site/", *OFTEN_WAITING, "tests/released/", "tests/grading/")
+FIRST = (*BUILT_SITE, "tests/site/", *OFTEN_WAITING, "tests/project/released/", "tests/grading/")
 """A run begins with these, in this order. They take longest, so no worker is left alone with them at the end."""
 
 running_a_quick_test = False
@@ -152,7 +152,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 def place_in_the_run(item: pytest.Item) -> int:
     if item.nodeid.startswith(WITH_THEIR_OWN_SERVER):
-        return FIRST.index("tests/released/")
+        return FIRST.index("tests/project/released/")
     return next((place for place, path in enumerate(FIRST) if item.nodeid.startswith(path)), len(FIRST))
 
 

@@ -8,6 +8,7 @@ import pytest
 from consensus_lab.net.platforms.event_loop import plain_loop
 
 OF_SERVERS = ("tests/net/", "tests/zookeeper/serve/")
+OF_LAUNCHERS = "tests/net/on_tcp/"
 LEFT_OUT = {
     "it forks, or uses a terminal or another call that only Unix has": """
         check/test_workers.py
@@ -65,5 +66,6 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 @pytest.fixture(autouse=True)
 def loop_of_servers(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Let `asyncio.run` give the parts of a server their own loop. Clients keep Windows' usual one, as users' do."""
-    if request.node.nodeid.startswith(OF_SERVERS):
+    test = request.node.nodeid
+    if test.startswith(OF_SERVERS) and not test.startswith(OF_LAUNCHERS):
         monkeypatch.setattr(asyncio.events, "new_event_loop", plain_loop)

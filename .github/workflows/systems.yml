@@ -36,11 +36,11 @@ jobs:
         if: ${{ !cancelled() }}
         env:
           PYTHONUTF8: "0" # as on a student's machine
-        run: python -m pytest -v --timeout 900 tests/compatibility/live/course.py tests/zookeeper/teaching/visit/test_guided_visit.py
+        run: python -m pytest -v --timeout 900 tests/project/compatibility/live/course.py tests/zookeeper/teaching/visit/test_guided_visit.py
       - name: Real servers, and the live test of lesson 16
         if: ${{ !cancelled() }}
         env:
           PYTHONUTF8: "0" # as on a student's machine
         run: >-
-          python -m pytest -v --timeout 900 tests/compatibility/live/servers.py tests/compatibility/live/solutions.py
+          python -m pytest -v --timeout 900 tests/project/compatibility/live/servers.py tests/project/compatibility/live/solutions.py
           -k "servers.py or 16_ensemble"

@@ -8,9 +8,9 @@ that is marked ``@upon`` the message's class. One of three carriers takes the me
     rule --> Context --> Node --> +- the checker     check/engine/  -+ --> Node --> rule
                                   +- TCP             net/tcp_bus.py -+
 
-A rule cannot tell them apart. `tests/conformance/test_carriers.py` runs one protocol on all three. ZooKeeper's servers
-use the TCP carrier's `net/host.py` too, but with Apache's wire format (`QuorumBus`). To follow a message, read
-`context.py`, `node.py` and `process.py`.
+A rule cannot tell them apart. `tests/protocols/conformance/test_carriers.py` runs one protocol on all three.
+ZooKeeper's servers use the TCP carrier's `net/host.py` too, but with Apache's wire format (`QuorumBus`). To follow a
+message, read `context.py`, `node.py` and `process.py`.
 
 The kernel itself has no network, clock, disk or protocol.
 Invariants, the text notation and casts (the nodes of one run) are here, too, because protocols use them and may import

@@ -4,8 +4,8 @@ A free board is a run without a story, in which the viewer chooses what happens.
 
 A lecture or a link names a story, and counts its rounds or steps. It would lose its meaning whenever the story is
 edited or renamed, so it plays the story of the release that it was made with. Each earlier release has an archive in
-`migrations/stories/`, which `tests/released/story_archives.py` writes from git history. `released_stories` makes
-scenarios of it.
+`migrations/stories/`, which `tests/project/released/story_archives.py` writes from git history. `released_stories`
+makes scenarios of it.
 """
 
 from __future__ import annotations

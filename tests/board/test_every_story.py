@@ -24,9 +24,9 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from tests.board.calm_picture import owes_its_bubble
 from tests.board.named_stories import each_protocol_in_ci, varied_pictures_in_ci
+from tests.board.narrator.readers import on_the_site, raw_values, told_in_every_way
 from tests.board.true_sentences import untruths
 from tests.board.whole_picture import flaws
-from tests.narrator.readers import on_the_site, raw_values, told_in_every_way
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 

@@ -461,7 +461,7 @@ def test_the_diagram_gives_a_nodes_reason_as_the_board_does():
 
 
 def test_a_recording_of_real_servers_has_none_of_the_simulators_losses():
-    deck = diagram_of(str(REPO / "tests" / "released" / "0.8.0" / "ensemble.trace")).deck
+    deck = diagram_of(str(REPO / "tests" / "project" / "released" / "0.8.0" / "ensemble.trace")).deck
     events = RoundEvents(deck)
     assert {event.fate for at in range(deck.last + 1) for event in events.of_round(at) if event.to} == {"arrived"}
 

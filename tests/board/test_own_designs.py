@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.opening import open_session
-from tests.bench.projects_audit import Attempt
+from tests.tools.bench.projects_audit import Attempt
 
 STORY = """\
 title: An election

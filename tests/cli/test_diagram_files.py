@@ -12,7 +12,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.tui.saving import save_as_text
 from tests.cli.test_commands import invoke
-from tests.tui.test_losing import story_at
+from tests.tui.board.test_losing import story_at
 
 PLANNED = "two-phase-commit/coordinator-crashes-undecided"
 PLAIN_ATTRIBUTES = {

@@ -77,7 +77,7 @@ def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_the_statistics_are_the_same_as_in_one_process", in_file="tests/sweep/test_campaign.py"
+    ci_runs="test_the_statistics_are_the_same_as_in_one_process", in_file="tests/course/sweep/test_campaign.py"
 )
 def test_several_processes_come_to_the_same_as_one(fuzz):
     told = [succeeded(fuzz("two-phase-commit", "--seeds", "150", "--workers", number), 0) for number in ("1", "2")]

@@ -20,7 +20,7 @@ from consensus_lab.grading.workbook import start
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.comparison import Action, CodePath, Comparison, Panel, PathLine
 from consensus_lab.zookeeper.teaching.exercises.stories import ZNODES
-from tests.work.students import found_in
+from tests.course.work.students import found_in
 
 CAUSE = "Increment.add fails: " + "c1 wrote twice. " * 12 + "Once is right."
 TRACE = f"07_znodes/{'long-' * 20}name.trace"

@@ -46,7 +46,9 @@ def test_the_other_exercises_keep_their_points(tmp_path, slip):
     assert book.exercise.read_bytes() == before
 
 
-@pytest.mark.soak_only(ci_runs="test_the_kits_grade_the_assigned_units", in_file="tests/work/test_assignments.py")
+@pytest.mark.soak_only(
+    ci_runs="test_the_kits_grade_the_assigned_units", in_file="tests/course/work/test_assignments.py"
+)
 def test_plain_pytest_and_a_kit_give_the_same_points(tmp_path):
     book = solved(tmp_path / "submission", SLIPS["an open bracket"][0])
     kit = json.loads(results(tmp_path, PING.name))

@@ -11,8 +11,8 @@ from consensus_lab.grading.authoring.lesson_check import with_solution
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.reports import Report, Result, gradescope, own
-from tests.steps.own_lesson import edit, invoke
-from tests.steps.own_lesson import lesson as lesson
+from tests.course.steps.own_lesson import edit, invoke
+from tests.course.steps.own_lesson import lesson as lesson
 
 pytestmark = pytest.mark.long
 

@@ -165,7 +165,7 @@ def test_grade_says_that_a_failed_recipe_is_a_whole_run(tmp_path):
 
 
 @pytest.mark.soak_only(
-    ci_runs="test_one_key_finds_a_whole_run_that_ends_at_the_harm", in_file="tests/tui/steps/test_wrong_rule.py"
+    ci_runs="test_one_key_finds_a_whole_run_that_ends_at_the_harm", in_file="tests/tui/course/test_wrong_rule.py"
 )
 def test_the_search_says_when_it_finds_no_harm(tmp_path):
     book = solved("00", tmp_path)

@@ -21,8 +21,8 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.line_breaks import columns
+from tests.course.work.students import answer
 from tests.shipped_lessons import copy_lessons
-from tests.work.students import answer
 
 pytestmark = pytest.mark.long
 PAXOS = find_lesson("paxos")

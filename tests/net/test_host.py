@@ -20,10 +20,10 @@ from consensus_lab.net.host import Host, LoopClock
 from consensus_lab.net.journal import Journal
 from consensus_lab.net.ports import Ports
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
-from tests.conformance import words
-from tests.conformance.probe import Probe
-from tests.conformance.words import Alarm, Order, Word
 from tests.patience import PATIENCE
+from tests.protocols.conformance import words
+from tests.protocols.conformance.probe import Probe
+from tests.protocols.conformance.words import Alarm, Order, Word
 
 CODEC = Codec(vocabulary(words, context))
 

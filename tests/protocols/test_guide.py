@@ -33,9 +33,9 @@ from consensus_lab.tui.screens.catalogue import Catalogue
 from consensus_lab.tui.titles import title_of
 from tests.board.test_after_faults import free, scenes
 from tests.conftest import REPO
+from tests.language.sentences.test_terms import faults
+from tests.project.released.test_public_api import private_imports
 from tests.protocols import guide
-from tests.released.test_public_api import private_imports
-from tests.sentences.test_terms import faults
 
 pytestmark = pytest.mark.long
 
@@ -200,7 +200,7 @@ def test_the_sites_python_has_it_and_judges_edits_of_its_rules(installed, tmp_pa
 
 def test_a_users_file_gets_what_the_descriptor_beside_it_declares(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    for file in (REPO / "tests/released/0.5.0/package/primary_backup").glob("*.*"):  # it has all in one folder
+    for file in (REPO / "tests/project/released/0.5.0/package/primary_backup").glob("*.*"):  # it has all in one folder
         plain = file.read_text("utf-8").replace("from . import messages", "import messages")
         plain = plain.replace("from . ", "from mine ").replace("from .", "from ")
         plain = plain.replace('Run("primary-backup"', 'Run("mine.py"')

@@ -18,7 +18,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.user_files import portable_text, python_source, python_text, read_text
 from consensus_lab.scenarios.user_modules import load_module
 from tests.cli.test_commands import invoke
-from tests.work.students import found_in
+from tests.course.work.students import found_in
 
 IN_CHINESE = 'def seat():\n    """发送请求"""\n    座位 = "靠窗"\n    return 座位\n'
 IN_FRENCH = 'def seat():\n    """Réserver"""\n    côté = "fenêtre"\n    return côté\n'

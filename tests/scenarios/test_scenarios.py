@@ -14,7 +14,7 @@ from consensus_lab.scenarios.script_runner import Stage
 from tests.conftest import REPO
 from tests.scenarios.varied_stories import VARIED_STORIES
 
-STORIES = REPO / "tests" / "stories"
+STORIES = REPO / "tests" / "scenarios" / "stories"
 NAMES = tuple(scenario_files())
 
 

@@ -8,7 +8,7 @@ import pytest
 from tests.conftest import REPO, VERSIONS, needs_python
 from tests.sim import seeded
 
-STORIES = REPO / "tests" / "stories" / "seeded_7"
+STORIES = REPO / "tests" / "scenarios" / "stories" / "seeded_7"
 BARE = ("-S", "-s", "-B", "-W", "error")  # no site-packages, no files left, no warning overlooked
 
 

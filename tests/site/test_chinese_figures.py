@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.figures import FOLDER, figure_files, file_stem
-from tests.sentences.untranslated import english_phrases
+from tests.language.sentences.untranslated import english_phrases
 
 pytestmark = pytest.mark.long
 

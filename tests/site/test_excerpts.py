@@ -12,7 +12,7 @@ from consensus_lab.site.browser.edited_rules import failure_text, probe_changes
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.sources import SOURCES
-from tests.sentences.english_of_excerpts import shown_code
+from tests.language.sentences.english_of_excerpts import shown_code
 
 SOURCE = re.compile(r"<!-- source: (\S+) (\S+) -->")
 FENCED = re.compile(r"^ *```(\w*)[^\n]*\n(.*?)^ *```$", re.DOTALL | re.MULTILINE)

@@ -234,7 +234,7 @@ def test_the_main_button_continues_after_the_rules_that_have_passed(newcomer, ad
 
 def test_whoever_had_finished_paxos_before_its_step_on_livelock_has_still_finished_it(newcomer, address):
     lesson = find_lesson("paxos")
-    read = json.loads((REPO / "tests/released/0.9.0/screen.json").read_bytes())["read"]
+    read = json.loads((REPO / "tests/project/released/0.9.0/screen.json").read_bytes())["read"]
     earlier_steps = [steps_of(lesson).named(key.partition("/")[2]) for key in read]
     assert steps_of(lesson).main[-1] not in earlier_steps
     opened(newcomer, address + "index.html")

@@ -198,7 +198,7 @@ def test_a_page_in_another_language_gets_no_file_of_an_old_copy(reader, tmp_path
 
 
 def test_a_copy_that_an_earlier_release_has_made_goes_on_with_all_languages(reader, tmp_path):
-    with zipfile.ZipFile(REPO / "tests/released/0.12.0/offline_scripts.zip") as released:
+    with zipfile.ZipFile(REPO / "tests/project/released/0.12.0/offline_scripts.zip") as released:
         publish(tmp_path, "one", scripts_from=zipfile.Path(released))
     with serving(tmp_path) as server:
         reader.open(server, "")

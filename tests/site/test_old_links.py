@@ -4,7 +4,7 @@ import pytest
 from selenium.webdriver.common.by import By
 
 from tests.conftest import REPO
-from tests.released.test_formats_of_0_5 import run_in
+from tests.project.released.test_formats_of_0_5 import run_in
 from tests.site.browser.test_old_links import COMMITS, GIVE_UP, HASTY, TIMEOUT, link
 from tests.site.conftest import drain
 from tests.site.player import Figure
@@ -14,7 +14,7 @@ from tests.site.waiting import until
 
 pytestmark = pytest.mark.long
 
-STORED_LINK = REPO / "tests/released/0.6.0/edited_rule.link"
+STORED_LINK = REPO / "tests/project/released/0.6.0/edited_rule.link"
 LOST_RULE = {"Coordinator.<i>hurry</i>": "def hurry(self):\n    return '</textarea><i>快</i> &amp;'"}
 CHECK_REPORT = RUN.replace("axe.run(document", "axe.run('.lab-link-report'")
 RECORD_COPIES = "navigator.clipboard.writeText = async (text) => { window.copied = text; }"

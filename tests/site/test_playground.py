@@ -12,7 +12,7 @@ from selenium.webdriver.support.ui import Select
 
 from consensus_lab.board.legend import marks
 from consensus_lab.scenarios.scenario import load_scenario
-from tests.released.test_files import FOURTH
+from tests.project.released.test_files import FOURTH
 from tests.site.conftest import look
 from tests.site.player import Figure
 from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.released.history import ANCHORS_FILE, stored_by_release
-from tests.released.site_anchors import Page
+from tests.project.released.history import ANCHORS_FILE, stored_by_release
+from tests.project.released.site_anchors import Page
 
 pytestmark = pytest.mark.long
 

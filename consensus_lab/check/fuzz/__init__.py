@@ -12,8 +12,8 @@ samples the runs of a large cast, so it can only refute an invariant. These are 
 - `plots` plays fault scripts, which are chains of faults in a fixed order.
 - `phases` plays a run with faults, repairs them, and then demands progress.
 - `adversary`, `relay`, `duel` and `moves` search for harmful chains of faults in a cast that has a leader and FIFO
-  links. `search` has what they share, and `scene` the state on which they work. `features` tells new states from old
-  ones, and `turns` plays one turn of `adversary`.
+  links. `search` has what they share, and `search_state` the state on which they work. `features` tells new states
+  from old ones, and `turns` plays one turn of `adversary`.
 - `strategies` puts random faults, fault scripts and searches behind one interface, for the stages of a project.
 - `campaign` plays many seeds, until one of them fails.
 - `storms` plays the random runs of an exercise, with the faults that the exercise states.

@@ -4,8 +4,8 @@ Run it as ``python -m consensus_lab.course.classroom.autograder /autograder LESS
 LESSON. It always writes a results.json, even for an invalid submission, because without this file Gradescope shows the
 student nothing.
 
-It rewrites the file as grading goes on, so the points earned so far survive if the grader dies. After
-Gradescope's own time limit, though, a submission gets 0.
+It rewrites the file as grading goes on, so the points earned so far survive if the grader dies. After Gradescope's own
+time limit, though, a submission gets 0.
 """
 
 from __future__ import annotations

@@ -27,8 +27,11 @@ PROJECT_FILE = "pyproject.toml"
 LANDMARKS = (PATH, PROJECT_FILE)
 """These are unzipped along with the answers, so that a repository can still be recognized afterward."""
 BESIDE_THE_LESSONS = frozenset({PACKAGE, "site", "tests", "course"})  # Release 0.3.0 had its site in course/.
-WITH_SAMPLES = frozenset({("tests", "released"), ("site", "site"), (PACKAGE, "_lessons")})
-"""Only in these places does the course's code have folders that are named after lessons."""
+WITH_SAMPLES = frozenset({("tests", "project"), ("tests", "released"), ("site", "site"), (PACKAGE, "_lessons")})
+"""Only in these places does the course's code have folders that are named after lessons.
+
+Up to release 0.12.0, the samples of stored data were in tests/released/.
+"""
 LESSON_FOLDER = re.compile(r"\d\d_\w+")
 FEWEST_SOLUTIONS = 5
 """Before release 0.8.0, lessons/ had no path.toml. It is known by having at least so many lessons with a solution."""

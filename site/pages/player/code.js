@@ -1,7 +1,7 @@
 // <code-editor>: the site's one editor of Python, for lessons and for figures that were taken over. Its events are
 // "edited" (by the reader) and "run" (Ctrl+Enter).
 //
-// The text is shown by a `TextField` (tests/javascript/site.d.ts), which is loaded when the first editor appears. That is
+// The text is shown by a `TextField` (tests/project/javascript/site.d.ts), which is loaded when the first editor appears. That is
 // CodeMirror (code/rich.js) if the site has its bundle, and otherwise a text area (code/plain.js).
 (function (lab) {
   "use strict";

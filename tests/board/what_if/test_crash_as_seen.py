@@ -18,8 +18,8 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import open_session
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.board.what_if.two_properties import Survey
+from tests.tui.board.test_losing import choose, story_at
 from tests.tui.screens import session_of
-from tests.tui.test_losing import choose, story_at
 from tests.tui.toy import toy
 
 STORIES_IN_CI = [

@@ -15,7 +15,7 @@ from consensus_lab.sim.reading import read_choice
 from consensus_lab.site.browser.live_story import LiveStory
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.saving import save_as_text
-from tests.tui.test_losing import choose, story_at
+from tests.tui.board.test_losing import choose, story_at
 
 STORIES_IN_CI = [
     "two-phase-commit/commits",

@@ -13,7 +13,7 @@ from consensus_lab.tui.board.model import BoardModel
 from tests.board.named_stories import ONE_OF_EACH_PROTOCOL
 from tests.board.what_if.test_following import branch
 from tests.board.what_if.two_properties import Survey, play_until_calm
-from tests.tui.test_losing import choose, story_at
+from tests.tui.board.test_losing import choose, story_at
 
 STORIES_IN_CI = [
     *ONE_OF_EACH_PROTOCOL,

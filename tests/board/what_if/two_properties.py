@@ -23,7 +23,7 @@ from consensus_lab.sim import Choice, Crash, Cut, Deliver, Drop, Partition, Rese
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.board.model import BoardModel
-from tests.tui.test_losing import choose, story_at
+from tests.tui.board.test_losing import choose, story_at
 
 ROUNDS = 60
 MENUS = {"crash": menus.crashes, "loss": menus.losses, "pause": menus.pauses, "split": menus.splits}

@@ -32,7 +32,7 @@ def ask(server, number, below):
 
 def edited(log: str, right: str, wrong: str, folder: Path, servers: int = 3, clients: int = 1):
     """A cast of one of the right logs of the benchmarks, with one change."""
-    text = (Path(__file__).parents[2] / "bench" / "right_logs" / f"{log}.py").read_text("utf-8")
+    text = (Path(__file__).parents[2] / "tools" / "bench" / "right_logs" / f"{log}.py").read_text("utf-8")
     assert right in text
     (file := folder / "wrong.py").write_text(text.replace(right, wrong), "utf-8")
     return cast(servers, clients, commands=0, server=load_module(file).Server)

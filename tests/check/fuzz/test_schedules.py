@@ -33,7 +33,7 @@ REFUTED = {
     "AppliesTwice": (3, 3),
     "ResetsTimerEagerly": (3, 25),
 }
-"""The servers, and the first seed of `aimed` that fails. `python -m tests.bench.projects fuzz` finds them anew."""
+"""The servers, and the first seed of `aimed` that fails. `python -m tests.tools.bench.projects fuzz` finds them."""
 
 
 def campaign_of(server: type, schedule: Schedule | str, servers: int = 3) -> Campaign:

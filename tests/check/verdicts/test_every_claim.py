@@ -65,7 +65,7 @@ def defined_claims() -> Iterator[Invariant]:
 def test_every_claim_has_a_refuter() -> None:
     casts = [refuter.cast for refuter in REFUTERS]
     of_edits = {fitting, each_is_answered, released}  # no command lists them; test_edit_verdict.py refutes them
-    reworded = set(claims_of_recipes.ALONE_BY_MODULE.values())  # tests/steps/test_recipe_replays.py refutes them
+    reworded = set(claims_of_recipes.ALONE_BY_MODULE.values())  # tests/course/steps/test_recipe_replays.py refutes them
     assert set(defined_claims()) - of_edits - reworded == {
         claim for cast in casts for claim in (*cast.invariants, *cast.eventually)
     }, "list a cast that breaks it under REFUTERS, in the protocol's teaching/wrong_variants.py"

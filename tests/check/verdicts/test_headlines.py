@@ -20,7 +20,7 @@ from consensus_lab.protocols.two_phase_commit.teaching.words.captions import of_
 from consensus_lab.sim import World
 from tests.check.verdicts.refuters import REFUTERS
 from tests.check.verdicts.test_every_claim import BY_NAME, each, end_of, fuzzed
-from tests.sentences.english import LESSONS
+from tests.language.sentences.english import LESSONS
 
 MOST_WORDS = 15
 OF_NO_NODE = {"Agreement", "P2", "Validity", "OneCommandPerBallot", "ONCE", "Durable", "OneLeads"}

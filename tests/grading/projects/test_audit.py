@@ -1,6 +1,6 @@
 """An unfinished answer passes as far as it is written, and a mistake fails in the stage in which it was made.
 
-tests/bench/projects_audit.py describes the answers and their mistakes.
+tests/tools/bench/projects_audit.py describes the answers and their mistakes.
 """
 
 from pathlib import Path
@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.grading.runner.child_process import started
-from tests.bench.projects_audit import HONEST, PROJECTS, Attempt, attempts_at, first_failure
+from tests.tools.bench.projects_audit import HONEST, PROJECTS, Attempt, attempts_at, first_failure
 
 ATTEMPTS = [attempt for project in PROJECTS for attempt in attempts_at(project)]
 IN_CI = [

@@ -18,7 +18,7 @@ from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.protocols.replicated_log import cast
 from consensus_lab.scenarios.user_modules import load_module
-from tests.bench.projects_audit import attempts_at
+from tests.tools.bench.projects_audit import attempts_at
 
 pytestmark = pytest.mark.long
 

@@ -14,10 +14,10 @@ from consensus_lab.grading.tasks import experiment_after
 from consensus_lab.grading.workbook import start
 from consensus_lab.protocols.replicated_log import Compact
 from consensus_lab.scenarios.user_modules import load_module
-from tests.bench.projects_audit import Attempt
 from tests.conftest import needs
 from tests.patience import until
 from tests.ports import first_of_free_ports
+from tests.tools.bench.projects_audit import Attempt
 from tests.tui.terminal import Terminal
 from tests.zookeeper.serve.ensemble.test_local_ensemble import client
 from tests.zookeeper.shell.test_show import listens, sees, show

@@ -23,7 +23,7 @@ from consensus_lab.grading.projects import project_check
 from consensus_lab.grading.reports import gradescope, junit
 from consensus_lab.grading.runner.child_process import started
 from consensus_lab.grading.workbook import Workbook, start
-from tests.work.students import found_in
+from tests.course.work.students import found_in
 
 long = pytest.mark.long
 SMALL = '''

@@ -1,12 +1,12 @@
-"""The bugs that `python -m tests.bench.projects unseen` grades still fit their designs, and it counts them rightly."""
+"""The bugs that the benchmark `projects unseen` grades still fit their designs, and it counts them rightly."""
 
 from pathlib import Path
 
 import pytest
 
 from consensus_lab.scenarios.user_modules import load_module
-from tests.bench import projects_unseen, unseen_bugs
-from tests.bench.projects_unseen import Outcome, outcome_of, summary
+from tests.tools.bench import projects_unseen, unseen_bugs
+from tests.tools.bench.projects_unseen import Outcome, outcome_of, summary
 
 
 @pytest.mark.long

@@ -13,7 +13,7 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, lesson_of, lesson
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.site.browser.grading.folders import opened
-from tests.work.students import found_in
+from tests.course.work.students import found_in
 
 LOG, STORE = find_lesson("log"), find_lesson("store")
 

@@ -16,7 +16,7 @@ from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser import links
 from tests.conftest import REPO
-from tests.released.history import LAST_RELEASE, releases_since
+from tests.project.released.history import LAST_RELEASE, releases_since
 from tests.site.browser.asking import END, START, ask, searched
 
 pytestmark = pytest.mark.long

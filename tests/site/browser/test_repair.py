@@ -72,7 +72,7 @@ def test_the_list_has_every_figure_with_a_faulty_rule():
     marks = ("variant=", "consensus_lab.protocols")
     candidates = [name for name in figures if any(mark in scenario_files()[name].read_text("utf-8") for mark in marks)]
     with_faulty_rule = {name for name in candidates if any(rule.faulty for rule in as_written(name)[1].values())}
-    # The rule of a step's story is repaired in that step, which tests/steps checks.
+    # The rule of a step's story is repaired in that step, which tests/course/steps checks.
     in_steps = {step.story for lesson in lessons() for step in steps_of(lesson).all}
     assert with_faulty_rule - in_steps == set(FAULTY_RULES) - in_steps
 

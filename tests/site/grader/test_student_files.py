@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.site.browser.grading.calls import answer
-from tests.work.students import found_in
+from tests.course.work.students import found_in
 
 TEXT = find_lesson("ping").read("exercise.py") + "# café\n"
 SOLVED = find_lesson("ping").read("solution.py")

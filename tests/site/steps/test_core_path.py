@@ -1,7 +1,7 @@
 """A newcomer walks from the tour to their own Paxos, in a laptop's window.
 
-test_laptop.py plays every wrong move, and tests/steps/ runs every faulty rule, so this tries only one of each in a
-lesson. test_own_zookeeper.py has the end of the path.
+test_laptop.py plays every wrong move, and tests/course/steps/ runs every faulty rule, so this tries only one of each in
+a lesson. test_own_zookeeper.py has the end of the path.
 """
 
 import pytest

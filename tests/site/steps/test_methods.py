@@ -8,7 +8,7 @@ import pytest
 from consensus_lab.course.steps.methods import body_of, is_unwritten, with_method
 from consensus_lab.grading.lessons import find_lesson, lessons
 from tests.conftest import REPO, needs
-from tests.steps.sample_files import NAME, SAMPLES, VALID, sample
+from tests.course.steps.sample_files import NAME, SAMPLES, VALID, sample
 
 pytestmark = pytest.mark.long
 

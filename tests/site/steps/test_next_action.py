@@ -6,12 +6,12 @@ import pytest
 
 from consensus_lab.course.steps.path import path_units, stop_of, stops
 from consensus_lab.course.steps.units import unit_named
+from tests.course.work.test_stored_notes import LOOKS_BEFORE_IT_SYNCS
 from tests.site.conftest import look
 from tests.site.steps.learner import LAPTOP, WITHOUT_PYTHON, Place
 from tests.site.steps.test_step import editor_of
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
-from tests.work.test_stored_notes import LOOKS_BEFORE_IT_SYNCS
 
 pytestmark = pytest.mark.long
 

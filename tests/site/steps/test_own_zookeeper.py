@@ -82,7 +82,7 @@ def is_alive(process: psutil.Process) -> bool:
 
 @pytest.mark.soak_only(
     ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
-    in_file="tests/compatibility/test_students_way.py",
+    in_file="tests/project/compatibility/test_students_way.py",
 )
 def test_one_download_and_one_command_start_real_servers_on_the_rules_of_a_browser(newcomer, address, tmp_path):
     newcomer.get(f"{address}zab.html#run-my-zookeeper")

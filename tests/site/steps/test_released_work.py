@@ -17,7 +17,7 @@ pytestmark = pytest.mark.long
 
 
 def test_a_learner_finds_the_drafts_the_moves_and_the_points_again(newcomer, address):
-    record = json.loads((REPO / "tests/released/0.7.0/browser_work.json").read_bytes())
+    record = json.loads((REPO / "tests/project/released/0.7.0/browser_work.json").read_bytes())
     look(newcomer, width=390, height=844)  # so that Python does not start
     newcomer.get(f"{address}two-phase-commit.html")
     store(newcomer, record)

@@ -12,12 +12,12 @@ from consensus_lab.course.steps.methods import is_unwritten, method_in, with_met
 from consensus_lab.course.work.reader import opened
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import start
+from tests.course.work.students import answer, hand_in
 from tests.site.conftest import drain, look
 from tests.site.player import wait_for_picture
 from tests.site.steps.learner import FIELD, PASTE, VERDICT, WITHOUT_PYTHON, Place, StepOnPage
 from tests.site.waiting import until
 from tests.site.workbench.student import Student
-from tests.work.students import answer, hand_in
 
 pytestmark = pytest.mark.long
 

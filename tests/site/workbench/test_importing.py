@@ -8,9 +8,9 @@ from consensus_lab.course.steps.methods import method_in, with_method
 from consensus_lab.course.work.packs import pack
 from consensus_lab.grading.lessons import course, find_lesson
 from consensus_lab.grading.workbook import start
-from tests.work.students import export_of, record_of
-from tests.work.test_continued_work import take
-from tests.work.test_unpacking import work
+from tests.course.work.students import export_of, record_of
+from tests.course.work.test_continued_work import take
+from tests.course.work.test_unpacking import work
 
 pytestmark = pytest.mark.long
 

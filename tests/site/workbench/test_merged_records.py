@@ -15,7 +15,7 @@ from tests.site.workbench.test_stored_work import NO_PYTHON, before_each_page
 pytestmark = pytest.mark.long
 
 PLAYER = SOURCES / "pages" / "player"
-RELEASED = REPO / "tests" / "released"
+RELEASED = REPO / "tests" / "project" / "released"
 EXERCISES = [exercise.name for exercise in PING.exercises]
 STEPS = ("first", "second", "third")
 IMPORT = """

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.bench.projects_audit import Attempt
-from tests.course.test_first_stages import FIRST_COMMIT
+from tests.site.chapters.test_first_stages import FIRST_COMMIT
 from tests.site.conftest import look
+from tests.tools.bench.projects_audit import Attempt
 
 pytestmark = pytest.mark.long
 

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.released.test_formats_of_0_12 import EXPORT
+from tests.project.released.test_formats_of_0_12 import EXPORT
 
 pytestmark = pytest.mark.long
 

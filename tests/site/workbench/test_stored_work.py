@@ -5,7 +5,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from tests.released.test_files import FOURTH
+from tests.project.released.test_files import FOURTH
 from tests.site.workbench.student import RIGHT, SHIPPED, answered
 
 pytestmark = pytest.mark.long

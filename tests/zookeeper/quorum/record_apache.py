@@ -21,9 +21,9 @@ from pathlib import Path
 
 from consensus_lab.zookeeper.wire.opcodes import CreateMode, OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateRequest
-from tests.ensemble.clients import client
-from tests.ensemble.servers import Ensemble, ensemble
 from tests.patience import until
+from tests.zookeeper.ensemble.clients import client
+from tests.zookeeper.ensemble.servers import Ensemble, ensemble
 from tests.zookeeper.serve.wire import OPEN, Wire
 
 EVERY_PROTOCOL = 3  # ETH_P_ALL

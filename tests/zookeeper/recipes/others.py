@@ -1,6 +1,6 @@
 """The requests that recipes of kazoo and Curator send, so that the checker can run them beside ours.
 
-`tests/interop` runs the libraries themselves, but can try only a few schedules.
+`tests/zookeeper/interop` runs the libraries themselves, but can try only a few schedules.
 """
 
 from __future__ import annotations

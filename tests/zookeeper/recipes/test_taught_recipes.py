@@ -27,7 +27,7 @@ ON_A_REAL_SERVER = (
     "tests/zookeeper/connect/test_cancelled_recipes.py",
     "tests/zookeeper/connect/test_long_use.py",
     "tests/zookeeper/connect/test_ended_waits.py",
-    "tests/interop/test_recipes_beside_kazoo.py",
+    "tests/zookeeper/interop/test_recipes_beside_kazoo.py",
 )
 
 

@@ -25,7 +25,7 @@ QUICK = (
     *("-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote"),
 )
 """Options for a JVM that lives for seconds: it compiles little, and does not verify the classes that it loads.
-`AS_INSTALLED` in tests/bench/ensemble_load.py must undo each of them."""
+`AS_INSTALLED` in tests/tools/bench/ensemble_load.py must undo each of them."""
 
 LISTENS = 0.05  # seconds between two looks whether it serves, unless it ends meanwhile
 

@@ -18,10 +18,10 @@ from consensus_lab.zookeeper.serve.configuration.listening import hosts_for, hos
 from consensus_lab.zookeeper.serve.configuration.settings import PROMETHEUS
 from consensus_lab.zookeeper.serve.ensemble.config_files import ConfigFiles
 from consensus_lab.zookeeper.serve.layout import create_home, line_of
-from tests.course.printed_examples import says
-from tests.ensemble.clients import client
 from tests.own_network import HOSTS, in_own_network
 from tests.patience import PATIENCE, until
+from tests.site.chapters.printed_examples import says
+from tests.zookeeper.ensemble.clients import client
 
 LOOPBACK = ("127.0.0.1", "::1")
 EVERYWHERE = ("0.0.0.0",)

@@ -1,4 +1,4 @@
-"""A user's tests with pyfakefs and freezegun. `tests/compatibility/test_versions.py` installs and runs them."""
+"""A user's tests with pyfakefs and freezegun. `tests/project/compatibility/test_versions.py` installs and runs them."""
 
 from pathlib import Path
 

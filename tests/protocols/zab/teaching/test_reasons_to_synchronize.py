@@ -10,7 +10,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver
 from consensus_lab.sim.reading import read_choice
 from tests.protocols.zab.teaching.test_board import STORIES, deck
-from tests.tui.test_losing import story_at
+from tests.tui.board.test_losing import story_at
 
 
 def thoughts(told):

@@ -14,9 +14,9 @@ from consensus_lab.zookeeper.quorum.membership import read_text
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving
 from consensus_lab.zookeeper.serve.ensemble.empty_start import EmptyStart
 from consensus_lab.zookeeper.serve.layout import Layout, create_home
-from tests.course.printed_examples import says
-from tests.ensemble.clients import client
 from tests.patience import until
+from tests.site.chapters.printed_examples import says
+from tests.zookeeper.ensemble.clients import client
 
 WAITS = "It does not vote until it has heard from"
 

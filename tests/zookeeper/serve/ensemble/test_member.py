@@ -11,9 +11,9 @@ from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.errors import ServeError, StoreError
 from consensus_lab.zookeeper.serve.monitoring.metrics import Metrics
 from consensus_lab.zookeeper.serve.security.tls import new_context
-from tests.ensemble.clients import client
 from tests.patience import until
 from tests.ports import free_ports
+from tests.zookeeper.ensemble.clients import client
 from tests.zookeeper.serve.test_tls import PEM
 
 

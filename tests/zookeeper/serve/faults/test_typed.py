@@ -18,9 +18,9 @@ from consensus_lab.zookeeper.teaching.recordings.following import Following
 from consensus_lab.zookeeper.wire.framing import framed
 from consensus_lab.zookeeper.wire.jute import encode
 from consensus_lab.zookeeper.wire.records import ConnectRequest
-from tests.course.printed_examples import both
 from tests.patience import PATIENCE, until
 from tests.ports import first_of_free_ports
+from tests.site.chapters.printed_examples import both
 from tests.zookeeper.serve.ensemble.test_local_ensemble import Typed, ensemble
 from tests.zookeeper.serve.faults.controlled import Client, started
 

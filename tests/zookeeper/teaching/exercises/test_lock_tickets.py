@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.lock_tickets import (
     takes_no_lock_without_a_node,
 )
 from consensus_lab.zookeeper.teaching.exercises.recipes.locks import StandsInLineOnce
-from tests.released.history import COMMITS, source_of
+from tests.project.released.history import COMMITS, source_of
 
 CASES = {
     takes_no_lock_without_a_node: {"ahead": (1, 2)},

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.zookeeper.teaching.recordings.following import Following
-from tests.remembered.damage import DAMAGE
+from tests.project.remembered.damage import DAMAGE
 from tests.zookeeper.serve.ensemble.test_recordings import RECORDED
 
 

@@ -90,7 +90,7 @@ async def prompt_leads_back(visitor: Visitor) -> None:
 
 @pytest.mark.soak_only(
     ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
-    in_file="tests/compatibility/test_students_way.py",
+    in_file="tests/project/compatibility/test_students_way.py",
     cases=["right"],
 )
 @pytest.mark.parametrize("rules", ["right", "unwritten"])

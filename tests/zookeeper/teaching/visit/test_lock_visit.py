@@ -30,7 +30,7 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.mark.soak_only(
     ci_runs="test_a_student_repairs_rules_runs_them_on_real_servers_and_hands_them_in",
-    in_file="tests/compatibility/test_students_way.py",
+    in_file="tests/project/compatibility/test_students_way.py",
 )
 @on_screen
 async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tmp_path: Path) -> None:

@@ -23,8 +23,8 @@ from consensus_lab.zookeeper.teaching.own_server.written import OwnRules
 from consensus_lab.zookeeper.teaching.visit import servers
 from consensus_lab.zookeeper.teaching.visit.whole_page import WholeRun, whole_page
 from consensus_lab.zookeeper.teaching.visit.whole_screen import LastScreen
+from tests.course.steps.own_lesson import invoke
 from tests.patience import PATIENCE
-from tests.steps.own_lesson import invoke
 from tests.tui.screens import on_screen
 from tests.zookeeper.teaching.own_server.learner import write
 from tests.zookeeper.teaching.visit.visitor import Visitor, solutions, visiting, with_verdicts
