@@ -13,9 +13,11 @@ from tests.site.test_chinese_pages import BLOCK, LINK, headings
 
 PACKAGE, PAGES = REPO / "consensus_lab", REPO / "site" / "pages"
 README, ARCHITECTURE = REPO / "README.md", REPO / "ARCHITECTURE.md"
-GUIDES = [ARCHITECTURE, *sorted(PACKAGE.glob("*/README.md")), PACKAGE / "protocols" / "AUTHORS_GUIDE.md"]
 CONTRIBUTING = REPO / "CONTRIBUTING.md"
-OUTSIDE_THE_SITE = [README, CONTRIBUTING, *GUIDES, *sorted((REPO / "lessons").glob("README*.md"))]
+OF_PACKAGES = [*sorted(PACKAGE.glob("*/README.md")), PACKAGE / "course" / "steps" / "README.md"]
+OF_PACKAGES.append(PACKAGE / "protocols" / "AUTHORS_GUIDE.md")
+GUIDES = [ARCHITECTURE, CONTRIBUTING, *OF_PACKAGES]
+OUTSIDE_THE_SITE = [README, *GUIDES, *sorted((REPO / "lessons").glob("README*.md"))]
 DOCUMENTS = [*OUTSIDE_THE_SITE, *sorted(PAGES.glob("*.md")), *sorted((REPO / "site" / "zh").glob("*.md"))]
 PROJECT = tomllib.loads((REPO / "pyproject.toml").read_text("utf-8"))
 PATH = re.compile(r"(?<![\w./:-])[a-z_]+/(?:\w+/)*(?:\w+\.(?:py|md|txt)|(?=`))", re.ASCII)
@@ -71,8 +73,8 @@ def test_every_link_leads_to_a_file_and_to_a_heading_in_it(document):
     assert [link for link in links if not leads_somewhere(link, document)] == []
 
 
-def test_the_architecture_links_to_the_guide_of_each_package():
-    assert {REPO / link for link in LINK.findall(read(ARCHITECTURE))} >= set(GUIDES[1:])
+def test_the_table_of_tasks_links_to_the_guide_of_each_package():
+    assert {REPO / link.partition("#")[0] for link in LINK.findall(read(CONTRIBUTING))} >= set(OF_PACKAGES)
 
 
 @each_document
@@ -101,12 +103,25 @@ def test_the_layers_of_the_architecture_are_those_that_are_enforced():
             assert [layer for layer in layers if layer] in drawn
 
 
-def test_the_architecture_gives_a_reason_for_every_dependency():
-    table = read(ARCHITECTURE).partition("\n## Dependencies\n")[2].replace("_", "-")
-    explained = set(re.findall(r"[\w-]+", " ".join(re.findall(r"^\| ([^|]+)", table, re.MULTILINE))))
+def test_every_dependency_has_its_reason_beside_its_line():
+    lines = read(REPO / "pyproject.toml").splitlines()
     lists = [PROJECT["project"]["dependencies"], *PROJECT["project"]["optional-dependencies"].values()]
-    needed = {re.match(r"[\w-]+", requirement)[0] for listed in lists for requirement in listed}
-    assert needed - explained == {"consensus-lab"}
+    for requirement in (requirement for listed in lists for requirement in listed):
+        line = next(line for line in lines if f'"{requirement}"' in line)
+        assert line.partition(" # ")[2].strip(), requirement
+
+
+def test_the_map_of_the_architecture_has_every_package():
+    tree = next(BLOCK.finditer(read(ARCHITECTURE)))[0]
+    drawn = re.findall(r"^ +(\w+)/", tree, re.MULTILINE)
+    assert sorted(drawn) == sorted(file.parent.name for file in PACKAGE.glob("*/__init__.py"))
+
+
+def test_the_lines_that_the_readme_counts_are_those_of_the_classes_from_2pc_to_zab():
+    guide = PACKAGE / "protocols" / "README.md"
+    table = read(guide).partition("| two-phase commit |")[2].partition("| [ZooKeeper]")[0]
+    count = sum(len(read(guide.parent / link).splitlines()) for link in set(LINK.findall(table)))
+    assert f"about {round(count, -3):,} lines" in read(README)
 
 
 def test_every_figure_in_the_readme_is_on_the_page_of_measurements():
