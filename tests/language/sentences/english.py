@@ -356,6 +356,8 @@ def of_code(*folders: str, of: str = "") -> Iterator[Sentence]:
 
     Only the files of the protocol `of` count, or else those of none.
     """
+    gone = [folder for folder in folders if not (PACKAGE / folder / "__init__.py").is_file()]
+    assert not gone, f"{gone} must have moved, and 'make sentences' would drop the translations of their sentences"
     for path in sorted(path for folder in folders for path in (PACKAGE / folder).rglob("*.py") if owner(path) == of):
         yield from _of_file(path, _said_in(path))
 
