@@ -1,5 +1,16 @@
 """The command line. Each command has its own module, which is imported only when that command is used.
 
+Begin with `main` in this module, and then read a command such as `run.py`. This is `consensus-lab run ping/answered`:
+
+    >>> from click.testing import CliRunner
+    >>> from consensus_lab.cli import main
+    >>> result = CliRunner().invoke(main, ["run", "ping/answered"])
+    >>> for line in result.output.splitlines():
+    ...     if "decided" in line:
+    ...         print(line.strip())
+    caller       decided Success(A1)
+    server       undecided
+
 The short help texts are here, so that `consensus-lab --help` needs none of those modules and starts at once.
 
 This module also has what every command needs: the decorators that declare it, the ways to end with an error, and the

@@ -9,8 +9,28 @@ that is marked ``@upon`` the message's class. One of three carriers takes the me
                                   +- TCP             net/tcp_bus.py -+
 
 A rule cannot tell them apart. `tests/protocols/conformance/test_carriers.py` runs one protocol on all three.
-ZooKeeper's servers use the TCP carrier's `net/host.py` too, but with Apache's wire format (`QuorumBus`). To follow a
-message, read `context.py`, `node.py` and `process.py`.
+ZooKeeper's servers use the TCP carrier's `net/host.py` too, but with Apache's wire format (`QuorumBus`).
+
+Begin with `context.py`, `node.py` and `process.py`. In this example we play the carrier ourselves, and take a message
+from one rule to another:
+
+    >>> from consensus_lab.kernel import Node, Process, Start, message, upon
+    >>> @message
+    ... class Hello:
+    ...     text: str
+    >>> class Greeter(Process):
+    ...     @upon(Start)
+    ...     def greet(self, start, ctx):
+    ...         ctx.send("bob", Hello("good morning"))
+    >>> class Listener(Process):
+    ...     @upon(Hello)
+    ...     def listen(self, hello, ctx):
+    ...         print(f"{ctx.me} receives {hello.text!r} from {ctx.sender}")
+    >>> nodes = {"ann": Node("ann", Greeter()), "bob": Node("bob", Listener())}
+    >>> requested, released = nodes["ann"].handle("ann", Start())
+    >>> for send in released:
+    ...     effects = nodes[send.to].handle("ann", send.message)  # this is the delivery
+    bob receives 'good morning' from ann
 
 The kernel itself has no network, clock, disk or protocol.
 Invariants, the text notation and casts (the nodes of one run) are here, too, because protocols use them and may import

@@ -1,6 +1,20 @@
-"""The simulated world: nodes, network, disks, clocks and faults as one immutable value. It works for every protocol.
+"""The simulator, which holds the nodes, network, disks and clocks of a run in one immutable value, for any protocol.
 
-`World` lists what can happen next, a picker chooses one of these, and a `Trace` keeps what has happened.
+Begin with `world.py`. A `World` lists what can happen next, including faults, and taking one of those choices gives a
+new world. A picker (`pickers`) makes the choices of a whole run. Here, the server crashes before the caller's request
+can arrive:
+
+    >>> from consensus_lab.protocols import ping
+    >>> from consensus_lab.sim import Crash, World
+    >>> from consensus_lab.sim.pickers import Seeded, steps_of
+    >>> world = World.of(ping.cast()).take(Crash("server"))
+    >>> for step in steps_of(world, Seeded(1)):
+    ...     print(step.choice)
+    submit caller Book(A1)
+    drop caller -> server Request(A1)
+    fire caller AnswerOverdue(A1)
+    >>> list(step.world.decisions)
+    [Decision(node='caller', value=Unknown(seat='A1'))]
 """
 
 from consensus_lab.sim.choice import Choice, Impossible, RuleFailed

@@ -1,7 +1,20 @@
 """The screen, which shows a run in a terminal and lets the viewer inject any fault. It knows no protocol.
 
-It has two views: the board shows a run round by round, and the step view step by step. The functions here import the
-rest of the package only when they are called, because Textual is slow to load.
+It has two views of a run: `board` shows it round by round, and `step_view` step by step. `course` leads a learner
+through the steps of a unit. Begin with `session.py`, which holds the run that both views show, and then read `app.py`.
+A fault in the middle of a story starts a new branch:
+
+    >>> from consensus_lab.sim import Crash
+    >>> from consensus_lab.tui.opening import open_session
+    >>> session = open_session("ping/answered", step=1)
+    >>> session.take(Crash("server"))
+    True
+    >>> len(session.branches)
+    2
+    >>> [str(step.choice) for step in session.steps]
+    ['submit caller Book(A1)', 'crash server']
+
+The functions here import the rest of the package only when they are called, because Textual is slow to load.
 """
 
 from __future__ import annotations

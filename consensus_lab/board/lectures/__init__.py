@@ -1,4 +1,7 @@
-"""Lectures: text files that put cards, stories and questions in a row. A protocol has its own in `lectures/`."""
+"""Lectures: text files that put cards, stories and questions in a row. A protocol has its own in `teaching/lectures/`.
+
+Begin with `reading`, which reads such a file. `runs` plays its stories before the lecture begins.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,15 @@
 """Turns the steps of any protocol into words, for the board, the step view, checker, fuzzer, grader and browser.
 
+Begin with `steps.sentence`, which describes a single step:
+
+    >>> from consensus_lab.board.narrator.steps import sentence
+    >>> from consensus_lab.protocols import ping
+    >>> from consensus_lab.sim import World
+    >>> from consensus_lab.sim.pickers import Seeded, steps_of
+    >>> *_, last_step = steps_of(World.of(ping.cast()), Seeded(1))
+    >>> print(sentence(last_step))
+    The caller receives Done(A1) from the server: the caller decides Success(A1).
+
 | what is told | by | example |
 |---|---|---|
 | a value | `values.written` | ``Accept(ballot=1.p1, value=red)`` |

@@ -1,4 +1,7 @@
-"""Adds to a protocol's board what every protocol has: its nodes, the messages of the round, cut links, and an alarm."""
+"""Adds to a protocol's board what every protocol has: its nodes, the messages of the round, cut links, and an alarm.
+
+Begin with `scene_of` in this module.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
 """Draws the picture of a slide as SVG, in a wide and in a narrow layout. It knows no protocol.
 
 The title, the sentence and the buttons are not part of it: a page has them as HTML. Only the standard library is used,
-because the browser's Python draws with this package, too.
+because the browser's Python draws with this package, too. Begin with `export`, and then read `plans`, which chooses the
+form of a picture.
 
 A picture that stands alone names its variant, reports its violation and explains its signs. A `bare` one is for a
 player, whose heading names the variant and whose caption reports the violation. It explains only its new signs.

@@ -3,6 +3,8 @@
 At 80 by 24, the title has the first row, the picture the next twenty, the sentence row 22, the rounds row 23, and the
 keys the last. The narration takes the picture's last rows if the whole story can spare them. A larger window, or a
 slide with details, always has it. If the window is too low, the drawing has more lines than the window.
+
+Begin with `picture`, which puts the parts of a slide on a `canvas`.
 """
 
 from __future__ import annotations

@@ -19,6 +19,8 @@ samples the runs of a large cast, so it can only refute an invariant. These are 
 - `storms` plays the random runs of an exercise, with the faults that the exercise states.
 - `shortening` shrinks a run that has failed, and `counterexample` and `report` describe it.
 - `floods` shrinks a run that ends in an endless stream of messages.
+
+Begin with `campaign`, which plays many seeds, and `simulation`, which plays one.
 """
 
 from consensus_lab.check.fuzz.campaign import Campaign, Failure, Statistics

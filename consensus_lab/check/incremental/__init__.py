@@ -1,7 +1,8 @@
 """Checks all invariants after every change, but evaluates one again only if something that it reads has changed.
 
 An invariant is a function of what it reads: fields of processes, journals, and facts about the run such as the number
-of faults. `RecordedView` records these reads while the invariant runs, so nobody has to declare them.
+of faults. `RecordedView` records these reads while the invariant runs, so nobody has to declare them. Begin with
+`invariant_monitor`.
 
 Everything that is evaluated and cached here is a *question*: an invariant, a goal, or a summary that several invariants
 share (`kernel.summary`). An invariant that uses a summary depends only on the summary's value. It is therefore not

@@ -3,6 +3,8 @@
 A history is the list of the clients' calls, with their times and answers. It is linearizable if every operation can be
 assigned one moment between its call and its return, so that the operations, done at these moments, give the answers
 that the clients got (Herlihy and Wing, TOPLAS 1990).
+
+Begin with `history` and `models`, and then read `judge`.
 """
 
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Operation, Recorder

@@ -8,4 +8,6 @@ The lint has three jobs:
 - `trial` runs a cast, and may notice the effect of what reading has missed.
 
 `source` has what the two readers share, and `targets` applies all three jobs to anything that a user may name.
+
+Begin with `targets`, which the command calls.
 """

@@ -1,5 +1,17 @@
 """A student's work: where it is, the forms in which it travels, and which part of it a teacher has assigned.
 
+Begin with `reader`. It recognizes the lesson of a file, whatever the student has called it:
+
+    >>> from pathlib import Path
+    >>> from tempfile import TemporaryDirectory
+    >>> from consensus_lab.course.work.reader import opened
+    >>> from consensus_lab.grading.lessons import find_lesson
+    >>> with TemporaryDirectory() as folder:
+    ...     homework = find_lesson("paxos").template.copy(Path(folder, "homework.py"))
+    ...     with opened(homework) as work:
+    ...         print(work.lessons)
+    ['03_paxos']
+
 - `reader` finds the answers in a file, a folder or an archive. Every command that takes a student's work uses it.
 - `course_files` tells the course's own files from a student's, when both come in one folder.
 - `answers` decides which of several files counts, and `written` tells written work from an untouched copy.

@@ -9,6 +9,8 @@ command, so `learn`, `grade`, the kits and the site need to know little about pr
 - `guards`: what a rule must not do in any stage, such as read a clock, flood the network or share a variable.
 - `used_files`: the student's files of other lessons, which a project can build on.
 - `bank`: the solutions and the known bugs of a project; `project_check` tries them for `lesson check`.
+
+Begin with `runs`.
 """
 
 from __future__ import annotations

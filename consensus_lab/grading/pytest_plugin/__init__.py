@@ -10,6 +10,8 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 - `early_process` starts the process of its tests, `selection` applies -k, and `background_grading` gets the results.
 - `debugger` lets pytest's debugger stop in the student's rules.
 - `cli.pytest_summary` prints the end of a plain run, with the words of `grade`.
+
+Begin with `submission` and `ledger`.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """Runs the tests of a lesson so that a file gets the same marks everywhere.
 
+Begin with `child_process`.
+
 - `child_process` runs the tests in a process of their own, and `warm_process` keeps such a process ready, for speed.
 - `launcher` starts those processes, and `ready_session` lets one collect the tests before it is asked for a grade.
 - `process_limits` limits the time and memory of that process, and `events` turns its log into results.

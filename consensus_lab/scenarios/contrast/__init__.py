@@ -2,6 +2,8 @@
 
 A script speaks of "the leader" and "the decision". A `Player` says what these are in a protocol; all results are read
 from the trace.
+
+Begin with `script`, and then read `players` and `result`.
 """
 
 from consensus_lab.scenarios.contrast.players import Player, is_own, own_player

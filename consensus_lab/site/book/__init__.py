@@ -1,1 +1,4 @@
-"""`make book`: the chapters of a built site as one PDF for each language."""
+"""`make book`: the chapters of a built site as one PDF for each language.
+
+Begin with `manuscript`, which joins the chapters, and then read `printing`.
+"""

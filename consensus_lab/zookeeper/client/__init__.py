@@ -6,9 +6,11 @@
         mine = await zk.create("/lock/", ephemeral=True, sequence=True)
 
 The same recipe runs on a real server (`consensus-lab zk run FILE.py:recipe`), on the
-stepping screen and in the checker. The parts have Apache's names: ConnectStringParser,
+screen and in the checker. The parts have Apache's names: ConnectStringParser,
 HostProvider, ClientCnxn with its two queues of packets, SendThread, EventThread,
 ClientWatchManager.
+
+Begin with `api`, which has the calls, and then read `cnxn`.
 """
 
 from consensus_lab.zookeeper.client.api import Transaction, ZooKeeper, again

@@ -1,4 +1,7 @@
-"""ZooKeeper's client on real sockets: ``async with connect("127.0.0.1:2181") as zk:``."""
+"""ZooKeeper's client on real sockets: ``async with connect("127.0.0.1:2181") as zk:``.
+
+Begin with `client`, which has the calls. `connection` adds the sockets and the clock.
+"""
 
 from kazoo.exceptions import CancelledError, KazooException
 from kazoo.retry import ForceRetryError, RetryFailedError

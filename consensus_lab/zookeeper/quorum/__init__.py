@@ -5,4 +5,6 @@ The rules for electing a leader and for broadcasting come from `protocols.electi
 `notifications`), ZooKeeper's tree as the replicated state (`replica`), and the servers
 that clients connect to: one for a leader, one for a learner, and a read-only one for
 the time without a quorum.
+
+Begin with `QuorumPeer` in `peer`, which is a subclass of ZAB's `Peer`.
 """

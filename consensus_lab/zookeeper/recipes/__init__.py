@@ -4,7 +4,7 @@ A recipe creates its path when it first writes, and continues after a lost conne
 When the session has expired, it raises SessionExpiredError. The locks, the semaphore,
 the election, the barriers, the queues, the counter and the parties can share a path
 with kazoo's, and most of them with Curator's. The chapter "In practice" has a table of
-what is shared, and under which conditions.
+what is shared, and under which conditions. Begin with `basics`, and then read `locks`.
 
 The same code runs on real servers and in the simulator. The class method `play` is what
 each simulated client runs when a class is given as the recipe. The model checker counts

@@ -1,6 +1,7 @@
 """A ZooKeeper server on real sockets and files: configuration, data directory, client ports and admin interfaces.
 
-All code with sockets, files, clocks and threads is in this package. `zookeeper.core` decides what a request does.
+All code with sockets, files, clocks and threads is in this package. `zookeeper.core` decides what a request does. Begin
+with `standalone` for a single server, and with `ensemble/member.py` for a member of an ensemble.
 
 The manual lists the main differences from Apache's server. The smaller ones below are also intended. Most of what
 they say about Apache's server rests on reading its source code, and our tests don't check it on a running server.

@@ -2,4 +2,6 @@
 
 This package has the encoding (jute), its records, the frames around them, and the codes
 of operations and errors.
+
+Begin with `jute`, and then read `records`.
 """

@@ -1,4 +1,4 @@
-"""The heuristics with which `narrator.suspects` guesses the faulty step of a run.
+"""The heuristics with which `board.narrator.suspects` guesses the faulty step of a run.
 
 A clue is a generator that takes the `Origins` of a run, and yields its suspects with the likeliest first. Steps are
 numbered from 1. The number 0 stands for no step, or for the start of a node, whose rule runs before the first step.

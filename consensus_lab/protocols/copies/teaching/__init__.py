@@ -1,4 +1,5 @@
 """The course material for the two copies, such as the board and the stories.
 
-No rule imports it.
+Begin with the folder `stories`, and then read `board`, which draws them. No rule
+imports it.
 """

@@ -1,4 +1,5 @@
 """The course material on Multi-Paxos: board, stories, problems, widgets and exercises.
 
-No rule imports this package.
+Begin with the folder `stories`, and then read `board`, which draws them. No rule
+imports this package.
 """

@@ -2,7 +2,8 @@
 
 Prep checks a write and makes a transaction of it. Sync waits until the transaction is
 on disk. Final applies it and answers the client. A read needs no transaction: it is
-answered at once, unless its own connection waits for a write.
+answered at once, unless its own connection waits for a write. Begin with `prep`, and
+then read `sync` and `final`.
 
 (Apache: ZooKeeperServer.setupRequestProcessors.)
 """

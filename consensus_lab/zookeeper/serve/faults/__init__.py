@@ -1,5 +1,7 @@
 """Injects faults into running servers. The test fixtures, `zk ensemble` and the graders use it.
 
+Begin with `control` for the parent's side, and with `orders` for the server's.
+
     the parent                               each server, in a process of its own
     Control ── Child ═══ standard input ═══> Orders ── clients, sessions, partition
                      <══ standard output ═══

@@ -1,1 +1,4 @@
-"""Runs real servers on the rules that a user has written, for ``--peer``."""
+"""Runs real servers on the rules that a user has written, for ``--peer``.
+
+Begin with `watching`, which builds a server's classes from the user's.
+"""

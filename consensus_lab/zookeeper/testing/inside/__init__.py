@@ -1,4 +1,7 @@
-"""What runs in the process of a test's server. The test's own process imports only these exit codes."""
+"""What runs in the process of a test's server. The test's own process imports only these exit codes.
+
+Begin with `main`.
+"""
 
 FAILED = 1
 BAD_SETTINGS = 2

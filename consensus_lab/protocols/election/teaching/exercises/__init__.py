@@ -1,3 +1,5 @@
 """What the grader needs for the lesson on ZooKeeper's election. A student may not
 import it.
+
+Begin with `requirements`, which has the checks of single rules.
 """

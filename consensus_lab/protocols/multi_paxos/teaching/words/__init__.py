@@ -1,1 +1,4 @@
-"""The words with which screens describe Multi-Paxos."""
+"""The words with which screens describe Multi-Paxos.
+
+Begin with `messages`, and then read `captions`.
+"""

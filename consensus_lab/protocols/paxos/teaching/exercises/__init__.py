@@ -1,1 +1,4 @@
-"""What the grader needs for the lesson on Paxos. A student may not import it."""
+"""What the grader needs for the lesson on Paxos. A student may not import it.
+
+Begin with `requirements`, which has the checks of single rules.
+"""

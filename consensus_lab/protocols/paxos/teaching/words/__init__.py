@@ -1,1 +1,4 @@
-"""The words with which screens describe Paxos."""
+"""The words with which screens describe Paxos.
+
+Begin with `messages`, and then read `captions`.
+"""

@@ -1,1 +1,4 @@
-"""The words in which the course speaks of Raft."""
+"""The words in which the course speaks of Raft.
+
+Begin with `messages`, and then read `captions`.
+"""

@@ -1,4 +1,5 @@
 """What the grader needs for the lesson on two-phase commit.
 
-A student's rules may not import it.
+Begin with `requirements`, which has the checks of single rules. A student's rules may
+not import it.
 """

@@ -1,1 +1,4 @@
-"""The words for the messages and steps of two-phase commit."""
+"""The words for the messages and steps of two-phase commit.
+
+Begin with `messages`, and then read `captions`.
+"""

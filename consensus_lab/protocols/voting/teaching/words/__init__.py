@@ -1,1 +1,4 @@
-"""The words with which screens describe a vote."""
+"""The words with which screens describe a vote.
+
+Begin with `messages`, and then read `captions`.
+"""

@@ -1,1 +1,4 @@
-"""The words of ZAB: what its messages say, and the captions of its board."""
+"""The words of ZAB: what its messages say, and the captions of its board.
+
+Begin with `messages`, and then read `captions`.
+"""
