@@ -16,12 +16,12 @@ pytestmark = pytest.mark.long
 
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 BELOW = (
-    "language installation whole_files kernel presentation sim scenarios narrator net.platforms board grading turns "
-    "steps work tui"
+    "language installation whole_files kernel presentation sim scenarios net.platforms board grading "
+    "course.turns course.steps course.work tui"
 )
 ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
 OF_STEPS = {"Lock", "Part", "Report", "Turn"}
-"""The classes in `tui/steps` that only share their names with messages."""
+"""The classes in `tui/course` that only share their names with messages."""
 
 
 def imports(path: Path) -> set[str]:
@@ -70,6 +70,6 @@ def test_no_message_of_any_protocol_is_named_in_its_code() -> None:
                 continue  # these belong to libraries, and only share their names with messages
             if isinstance(node, ast.Name | ast.Attribute):
                 name = node.id if isinstance(node, ast.Name) else node.attr
-                if not (path.parent.name == "steps" and name in OF_STEPS):
+                if not (path.parent.name == "course" and name in OF_STEPS):
                     named.add(name)
     assert named & words == set()
