@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.teaching.widgets.wire import (
-    RECORDS,
+    OPCODES,
     STREAM,
     exchange,
     frames_of_a_session,
@@ -37,7 +37,7 @@ def test_the_figures_show_every_byte_of_a_frame():
     def shown(position):
         return b"".join(field.data for field in position.picture.body.fields)
 
-    for call, path, is_reply in product(RECORDS, ("/a", "/é"), (False, True)):
+    for call, path, is_reply in product(OPCODES, ("/a", "/é"), (False, True)):
         assert shown(request_bytes.show(call=call, path=path, is_reply=is_reply)) == exchange(call, path)[is_reply]
     for name, frame in frames_of_a_session().items():
         assert shown(special_frames.show(name=name)) == frame

@@ -53,7 +53,7 @@ RESPONSES: dict[int, Any] = {
 """The record after a reply's header, by the type of its request."""
 
 
-def fields(archive: InputArchive, kind: Any, tone: Tone) -> Iterator[Field]:
+def record_fields(archive: InputArchive, kind: Any, tone: Tone) -> Iterator[Field]:
     """Read one record with the real decoder, and yield the bytes of each field. Inner records are taken apart."""
     for name, read, _ in SCHEMAS[kind]:
         start = archive.at
@@ -67,9 +67,9 @@ def _parts(kind: Any, name: str, value: Any, data: bytes, tone: Tone) -> Iterato
         inner = InputArchive(data, 8)
         yield Field("type", data[:4], operation(value.type), "violet")
         yield Field(f"data{SIZE}", data[4:8], str(inner.rest), "violet")
-        yield from fields(inner, SUB_TXN_RECORDS[value.type], tone)
+        yield from record_fields(inner, SUB_TXN_RECORDS[value.type], tone)
     elif is_dataclass(value):
-        yield from fields(InputArchive(data), type(value), "blue" if isinstance(value, r.Stat) else tone)
+        yield from record_fields(InputArchive(data), type(value), "blue" if isinstance(value, r.Stat) else tone)
     elif isinstance(value, int):
         yield Field(name, data, _meaning(kind, name, value), tone)
     else:  # a text, a buffer or a list, each of which begins with its size
@@ -126,29 +126,30 @@ def labelled(field: Field) -> Field:
 
 def of_frame(frame: bytes, type: int, *, is_reply: bool = False) -> tuple[Field, ...]:
     """Return the recorded fields of a request of this type, or of the reply to one."""
-    return _recorded(_fields_of_frame(frame, type, is_reply=is_reply), len(frame))
+    return _recorded(fields_of_frame(frame, type, is_reply=is_reply), len(frame))
 
 
-def _fields_of_frame(frame: bytes, type: int, *, is_reply: bool) -> Iterator[Field]:
+def fields_of_frame(frame: bytes, type: int, *, is_reply: bool) -> Iterator[Field]:
+    """Yield the fields of a request of this type, or of the reply to one, with all their bytes, even the secrets."""
     archive = InputArchive(frame)
     yield Field("length", frame[:4], str(archive.read_int()), "pink")
     if type == OpCode.create_session:  # the first frame in each direction has no header
-        yield from fields(archive, r.ConnectResponse if is_reply else r.ConnectRequest, "teal")
+        yield from record_fields(archive, r.ConnectResponse if is_reply else r.ConnectRequest, "teal")
         return
-    yield from fields(archive, r.ReplyHeader if is_reply else r.RequestHeader, "violet")
+    yield from record_fields(archive, r.ReplyHeader if is_reply else r.RequestHeader, "violet")
 
     records = RESPONSES if is_reply else REQUEST_RECORDS
     while type in OPS_WITHIN and archive.rest:  # a multi has a header and a record for each operation
         header = InputArchive(frame, archive.at).read_record(r.MultiHeader)
-        yield from fields(archive, r.MultiHeader, "violet")
+        yield from record_fields(archive, r.MultiHeader, "violet")
         if header.done:
             return
         if header.type in records:
-            yield from fields(archive, records[header.type], "teal")
+            yield from record_fields(archive, records[header.type], "teal")
         elif not is_reply:  # a result may have no record, but this request is of an unknown type
             return
     if type in records and archive.rest:
-        yield from fields(archive, records[type], "teal")
+        yield from record_fields(archive, records[type], "teal")
 
 
 def of_transaction(record: bytes, type: int) -> tuple[Field, ...]:
@@ -156,9 +157,9 @@ def of_transaction(record: bytes, type: int) -> tuple[Field, ...]:
 
     def read() -> Iterator[Field]:
         archive = InputArchive(record)
-        yield from fields(archive, r.TxnHeader, "violet")
-        yield from fields(archive, SUB_TXN_RECORDS[type], "teal")
-        yield from fields(archive, r.TxnDigest, "blue")
+        yield from record_fields(archive, r.TxnHeader, "violet")
+        yield from record_fields(archive, SUB_TXN_RECORDS[type], "teal")
+        yield from record_fields(archive, r.TxnDigest, "blue")
 
     return _recorded(read(), len(record))
 

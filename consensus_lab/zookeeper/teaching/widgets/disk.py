@@ -32,9 +32,9 @@ from consensus_lab.zookeeper.serve.storage.recovery import recover
 from consensus_lab.zookeeper.serve.storage.snapshot_file import PLAIN, pieces, restore
 from consensus_lab.zookeeper.serve.storage.txn_log_file import LogFile
 from consensus_lab.zookeeper.teaching.in_memory import InMemory
+from consensus_lab.zookeeper.teaching.requests.fields import labelled, record_fields
 from consensus_lab.zookeeper.teaching.widgets.server_calls import create, session
 from consensus_lab.zookeeper.teaching.widgets.startup_path import client_station, startup_path
-from consensus_lab.zookeeper.teaching.widgets.wire import record_fields
 from consensus_lab.zookeeper.wire.jute import InputArchive
 from consensus_lab.zookeeper.wire.opcodes import CreateMode
 from consensus_lab.zookeeper.wire.records import ACL, FileHeader, Id, TxnHeader
@@ -121,7 +121,7 @@ def _entry_fields(body: bytes) -> tuple[Field, ...]:
     archive = InputArchive(body)
     record_class = type(decode_txn(body).txn)
     header_fields = list(record_fields(archive, TxnHeader, "violet"))
-    txn_fields = list(record_fields(archive, record_class, "teal"))
+    txn_fields = [labelled(field) for field in record_fields(archive, record_class, "teal")]
     digest = body[archive.at :]  # the bytes that remain after the header and the record
     return (
         Field("checksum", checksum, "Adler-32", "pink"),

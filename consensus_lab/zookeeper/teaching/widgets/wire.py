@@ -2,105 +2,31 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from dataclasses import is_dataclass
-from typing import NamedTuple
-
 from consensus_lab.language.sentences import tr
-from consensus_lab.presentation.picture import Board, Bytes, Field, Tone
+from consensus_lab.presentation.picture import Board, Bytes, Field
 from consensus_lab.site.widgets import Panel, Shown, widget
 from consensus_lab.zookeeper.client import operations
 from consensus_lab.zookeeper.core.database import Database
 from consensus_lab.zookeeper.core.server import Server
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.teaching.in_memory import NOW, InMemory
+from consensus_lab.zookeeper.teaching.requests.fields import fields_of_frame, labelled
 from consensus_lab.zookeeper.teaching.widgets.server_calls import create, session
-from consensus_lab.zookeeper.wire import records as r
-from consensus_lab.zookeeper.wire.errors import Code
 from consensus_lab.zookeeper.wire.framing import Frames, framed
-from consensus_lab.zookeeper.wire.jute import SCHEMAS, InputArchive
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
-# -- from bytes to the fields of a figure ------------------------------------------------------------------------------
-
 LENGTH_SIZE = 4
-"""The bytes of the number that stands before a frame, a text, a buffer or a list."""
+"""The bytes of the number that stands before a frame."""
 
 
-def record_fields(archive: InputArchive, record_class: type, tone: Tone) -> Iterator[Field]:
-    """Read one record with the real decoder, and yield the name, the bytes and the meaning of each of its fields.
-
-    Inner records are taken apart, too. `tone` is the color of the fields in the figure.
-    """
-    for name, read, _write in SCHEMAS[record_class]:  # each field, with the functions that decode and encode it
-        start = archive.at  # the offset up to which the archive has read
-        value = read(archive)
-        data = bytes(archive.data[start : archive.at])
-        if is_dataclass(value):
-            inner_tone: Tone = "blue" if isinstance(value, r.Stat) else tone
-            yield from record_fields(InputArchive(data), type(value), inner_tone)
-        elif isinstance(value, str | bytes | tuple):
-            yield from _sized_fields(name, value, data, tone)
-        else:
-            yield Field(name, data, _meaning(record_class, name, value), tone)
-
-
-def _sized_fields(name: str, value: str | bytes | tuple[object, ...], data: bytes, tone: Tone) -> Iterator[Field]:
-    """Split the `data` of a text, a buffer or a list of records into its size and its content."""
-    size = data[:LENGTH_SIZE]
-    content = data[LENGTH_SIZE:]
-    yield Field(tr("{name}: size", name=name), size, str(int.from_bytes(size, "big")), tone)
-    if isinstance(value, tuple):
-        elements = InputArchive(content)
-        for element in value:
-            yield from record_fields(elements, type(element), tone)
-    elif value:
-        text = "" if name == "passwd" else content.decode()  # the bytes of a session's password are no text
-        yield Field(name, content, text, tone)
-
-
-def _meaning(record_class: type, name: str, value: int) -> str:
-    """The text that explains a number or a boolean in a record."""
-    is_opcode = name == "type" and record_class is not r.WatcherEvent
-    if is_opcode:
-        # Java's name for get_data is getData.
-        first_word, *other_words = OpCode(value).name.split("_")
-        return first_word + "".join(word.title() for word in other_words)
-    if name == "err":
-        return Code(value).name
-    if name in ("session_id", "client_id"):
-        return f"{value:#x}"
-    return str(value).lower()  # Java writes true and false
-
-
-def frame_fields(frame: bytes, header_class: type | None, record_class: type | None) -> tuple[Field, ...]:
+def frame_fields(frame: bytes, opcode: OpCode, *, is_reply: bool) -> tuple[Field, ...]:
     """Split a frame into fields of three colors: its length, its header if it has one, and its record if it has one."""
-    archive = InputArchive(frame)
-    length = archive.read_int()
-    fields = [Field("length", frame[:LENGTH_SIZE], str(length), "pink")]
-    if header_class is not None:
-        fields += record_fields(archive, header_class, "violet")
-    if record_class is not None and archive.rest:  # a reply with an error ends after its header
-        fields += record_fields(archive, record_class, "teal")
-    return tuple(fields)
+    return tuple(labelled(field) for field in fields_of_frame(frame, opcode, is_reply=is_reply))
 
 
 # -- a call ------------------------------------------------------------------------------------------------------------
 
-
-class CallRecords(NamedTuple):
-    """The classes of the records that follow the header of a request and of its reply."""
-
-    request: type
-    reply: type | None
-
-
-RECORDS = {
-    "getData": CallRecords(r.GetDataRequest, r.GetDataResponse),
-    "setData": CallRecords(r.SetDataRequest, r.ExistsResponse),  # both setData and exists are answered with a Stat
-    "create": CallRecords(r.CreateRequest, r.CreateResponse),
-    "delete": CallRecords(r.DeleteRequest, None),
-}
+OPCODES = {"getData": OpCode.get_data, "setData": OpCode.set_data, "create": OpCode.create, "delete": OpCode.delete}
 
 
 def exchange(call: str, path: str) -> tuple[bytes, bytes]:
@@ -118,17 +44,13 @@ def exchange(call: str, path: str) -> tuple[bytes, bytes]:
 @widget("A call, byte by byte")
 def request_bytes(panel: Panel) -> Shown:
     """Show the bytes of a call that the reader chooses, as the real client and the real server write them."""
-    call = panel.buttons("call", tr("Operation"), list(RECORDS))
+    call = panel.buttons("call", tr("Operation"), list(OPCODES))
     path = panel.buttons("path", tr("Path"), ("/a", "/jobs", "/é"))
     is_reply = panel.buttons("is_reply", tr("Direction"), {False: tr("to the server"), True: tr("to the client")})
 
     request, reply = exchange(call, path)
-    if is_reply:
-        frame = reply
-        fields = frame_fields(frame, r.ReplyHeader, RECORDS[call].reply)
-    else:
-        frame = request
-        fields = frame_fields(frame, r.RequestHeader, RECORDS[call].request)
+    frame = reply if is_reply else request
+    fields = frame_fields(frame, OPCODES[call], is_reply=is_reply)
 
     header_size = sum(len(field.data) for field in fields if field.tone == "violet")  # only the header is violet
     record_size = len(frame) - LENGTH_SIZE - header_size
@@ -185,13 +107,13 @@ def special_frames(panel: Panel) -> Shown:
 
     frame = frames_of_a_session()[name]
     if name in ("new", "again"):
-        picture = Bytes("ConnectRequest", frame_fields(frame, header_class=None, record_class=r.ConnectRequest))
+        picture = Bytes("ConnectRequest", frame_fields(frame, OpCode.create_session, is_reply=False))
     elif name in ("granted", "expired"):
-        picture = Bytes("ConnectResponse", frame_fields(frame, header_class=None, record_class=r.ConnectResponse))
+        picture = Bytes("ConnectResponse", frame_fields(frame, OpCode.create_session, is_reply=True))
     elif name == "ping":
-        picture = Bytes("RequestHeader", frame_fields(frame, r.RequestHeader, record_class=None))
+        picture = Bytes("RequestHeader", frame_fields(frame, OpCode.ping, is_reply=False))
     else:
-        picture = Bytes("WatcherEvent", frame_fields(frame, r.ReplyHeader, r.WatcherEvent))
+        picture = Bytes("WatcherEvent", frame_fields(frame, OpCode.notification, is_reply=True))
     return Shown(Board(badges={}, body=picture), sentences[name])
 
 
