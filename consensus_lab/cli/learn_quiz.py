@@ -13,7 +13,7 @@ from consensus_lab.cli import grade_report, in_rows, wrap_line
 from consensus_lab.cli.grade_report import rows_of
 from consensus_lab.cli.learn_reading import BACK, FORWARD
 from consensus_lab.grading.lessons import Exercise
-from consensus_lab.grading.stories.questions import Question, choices_in, has_news, stories_of, with_choices
+from consensus_lab.grading.stories.questions import Question, Quiz, choices_in, has_news, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -28,8 +28,8 @@ MIN_CAPTION_HEIGHT = 2
 """A shorter caption is padded, so that the choices below it seldom move from one round to the next."""
 
 
-@dataclass
-class PredictionQuiz:
+@dataclass(kw_only=True)
+class PredictionQuiz(Quiz):
     """A multiple-choice exercise: it draws the beginning of a run, and the student predicts its outcome with a key.
 
     After a right choice, the rest of the run is played. After a wrong one, that would give the answer away. So the
@@ -38,10 +38,6 @@ class PredictionQuiz:
 
     book: Workbook
     exercise: Exercise
-    questions: list[Question]  # Each is a story that breaks off, together with its true outcome.
-    choices: dict[str, str] = field(default_factory=dict)  # the outcome chosen for each story, as the file has it
-    index: int = 0  # of the question that is shown
-    at: int = 0  # the number of the round that is drawn
     to_play: list[int] = field(default_factory=list)  # the numbers of the rounds that an animation will show next
 
     @classmethod
@@ -62,39 +58,15 @@ class PredictionQuiz:
             if previous is not None and (previous.book, previous.exercise) == (book, exercise):
                 quiz = previous
             else:
-                quiz = cls(book, exercise, [Question(story, story.outcome()) for story in stories])
+                quiz = cls([Question(story, story.outcome()) for story in stories], book=book, exercise=exercise)
         except BadInput, AssertionError, ValueError:
             return None  # The file is missing, or a story has a mistake. The grading will report that.
 
         if quiz is not previous or choices != quiz.choices:
             quiz.choices = choices
             open_indexes = quiz.open_indexes
-            quiz._go_to(open_indexes[0] if open_indexes else 0)
+            quiz.go_to(open_indexes[0] if open_indexes else 0)
         return quiz
-
-    @property
-    def present(self) -> Question:
-        """The question that is shown."""
-        return self.questions[self.index]
-
-    @property
-    def open_indexes(self) -> list[int]:
-        """The indexes of the questions that have no right answer yet."""
-        return [index for index, question in enumerate(self.questions) if not self._is_right(question)]
-
-    def _is_right(self, question: Question) -> bool:
-        return self.choices.get(question.story.name) == question.outcome
-
-    @property
-    def deck(self) -> Deck:
-        """The rounds that the student may see. Until the right choice is made, they end at the question."""
-        # `present` is the question that is shown. It has the rounds of its whole story, and those of its beginning.
-        return self.present.whole if self._is_right(self.present) else self.present.beginning
-
-    @property
-    def _last_round(self) -> int:
-        """The round at which playing stops."""
-        return self.present.end if self._is_right(self.present) else self.deck.last
 
     # -- keys --------------------------------------------------------------------------------------------------------
 
@@ -109,7 +81,7 @@ class PredictionQuiz:
             next_round = self.at + 1 if key in FORWARD else self.at - 1
             self.at = min(max(next_round, 0), self.deck.last)  # `at` is the number of the round that is drawn
         elif key == "p":
-            self._go_to((self.index - 1) % len(self.questions))
+            self.go_to((self.index - 1) % len(self.questions))
         elif key == "n":
             return self._go_to_next_open()
         else:
@@ -120,22 +92,21 @@ class PredictionQuiz:
         """Show the next round of the story that is playing."""
         self.at = self.to_play.pop(0)
 
-    def _go_to(self, index: int) -> None:
-        self.index = index
+    def go_to(self, index: int) -> None:
+        super().go_to(index)
         self.to_play = []
-        self.at = self._last_round
 
     def _go_to_next_open(self) -> bool:
         """Go to the next open question, and return whether there was one. If not, the key n leaves the exercise."""
         open_indexes = self.open_indexes
         later_indexes = [index for index in open_indexes if index > self.index]
         if later_indexes:
-            self._go_to(later_indexes[0])
+            self.go_to(later_indexes[0])
             return True
         # No later question is open. If the student has answered the current one, wrap around to the first open one.
         # If not, the student is skipping it, and wants to leave the exercise.
         if open_indexes and self.index not in open_indexes:
-            self._go_to(open_indexes[0])
+            self.go_to(open_indexes[0])
             return True
         return False
 
@@ -146,8 +117,8 @@ class PredictionQuiz:
         self.choices = choices
 
         # A right choice plays on from the question, and a wrong one repeats the story from its start.
-        first_round = self.present.beginning.last + 1 if self._is_right(self.present) else 1
-        last_round = self._last_round
+        first_round = self.present.beginning.last + 1 if self.is_right else 1
+        last_round = self.last_round
         self.to_play = [number for number in rounds_worth_playing(self.deck, first_round) if number < last_round]
         self.to_play.append(last_round)
         self.play_on()
@@ -181,15 +152,15 @@ class PredictionQuiz:
 
     def _mark(self, question: Question) -> str:
         """Return the sign that shows whether a question is unanswered, right or wrong."""
-        if question.story.name not in self.choices:
+        chosen = self.choices.get(question.story.name)
+        if chosen is None:
             return "·"
-        return click.style("✓", fg="green") if self._is_right(question) else click.style("✗", fg="red")
+        return click.style("✓", fg="green") if chosen == question.outcome else click.style("✗", fg="red")
 
     def _choice_lines(self, width: int) -> Iterator[str]:
         """Yield the question, the outcomes to choose from, and the verdict on the student's choice."""
         story = self.present.story
         chosen = self.choices.get(story.name)
-        is_right = self._is_right(self.present)
         # Show the story's own question. If it has neither a question nor a text (`told`), ask the default question.
         if story.question or not story.told:
             yield click.style(translated(story.question) or tr("How does it end?"), bold=True)
@@ -198,13 +169,13 @@ class PredictionQuiz:
         for key, claim in zip(LETTERS, story.claims, strict=False):
             label = f"[{key}] {story.in_words(claim)}"
             if claim == chosen:
-                label += " ✓" if is_right else " ✗"
+                label += " ✓" if self.is_right else " ✗"
             labels.append(label)
         yield from in_rows(labels, width)
 
         if chosen is None:
             yield tr("Press a letter. Your choice is written into your file.")
-        elif is_right:
+        elif self.is_right:
             outcome = tr("In the end: {outcome}.", outcome=story.in_words(chosen))
             ending = tr("The run goes on to its end.") if self.to_play else outcome
             yield click.style(tr("Right.") + " ", fg="green", bold=True) + ending

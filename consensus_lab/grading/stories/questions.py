@@ -19,7 +19,7 @@ import json
 import sys
 from collections.abc import Mapping
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cache, cached_property
 from typing import Any
 
@@ -234,6 +234,46 @@ class Question:
         while end > first_after_question and round_names[end] == tr("time passes") and not has_news(deck, end):
             end -= 1
         return end
+
+
+@dataclass
+class Quiz:
+    """Where a student stands in the questions of a prediction. ``learn`` and the screen add their keys and drawing."""
+
+    questions: list[Question]
+    choices: dict[str, str] = field(default_factory=dict)  # the outcome chosen for each story, as the file has it
+    index: int = 0  # of the question that is shown
+    at: int = 0  # the number of the round that is drawn
+
+    @property
+    def present(self) -> Question:
+        """The question that is shown."""
+        return self.questions[self.index]
+
+    @property
+    def open_indexes(self) -> list[int]:
+        """The indexes of the questions that have no right answer yet."""
+        return [index for index, each in enumerate(self.questions) if self.choices.get(each.story.name) != each.outcome]
+
+    @property
+    def is_right(self) -> bool:
+        """Whether the question that is shown has the right answer."""
+        return self.index not in self.open_indexes
+
+    @property
+    def deck(self) -> Deck:
+        """The rounds that the student may see. Until the answer is right, they end at the question."""
+        return self.present.whole if self.is_right else self.present.beginning
+
+    @property
+    def last_round(self) -> int:
+        """The round at which playing stops."""
+        return self.present.end if self.is_right else self.deck.last
+
+    def go_to(self, index: int) -> None:
+        """Show this question at its last round."""
+        self.index = index
+        self.at = self.last_round
 
 
 def has_news(deck: Deck, at: int) -> bool:

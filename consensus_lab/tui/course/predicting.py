@@ -4,10 +4,9 @@ from __future__ import annotations
 
 from functools import partial
 
-from consensus_lab.board.deck import Deck
 from consensus_lab.board.terminal import Span
 from consensus_lab.course.steps.methods import body_for_writing, hand_in_notice
-from consensus_lab.grading.stories.questions import Question, choices_in, stories_of, with_choices
+from consensus_lab.grading.stories.questions import Question, Quiz, choices_in, stories_of, with_choices
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -55,15 +54,12 @@ class PredictionScreen(ExerciseScreen):
     def __init__(self, walk: Walk, book: Workbook, questions: list[Question]) -> None:
         super().__init__(walk)
         self.book = book
-        self.questions = questions
-        self.choices = self._stored_choices()
+        self.quiz = Quiz(questions, self._stored_choices())
         self.notice = walk.progress.folders.news_on(walk.lesson)
-        self.index = 0  # of the question in sight
-        self.at = 0  # the round in sight
         self._cleared: dict[str, str] = {}  # the answers that "Start over" has removed
         self._was_refused = False  # whether a save has failed
         self._goes_on_after_tests = False
-        self._show_question(next(iter(self._open_indexes), 0))
+        self._show_question(next(iter(self.quiz.open_indexes), 0))
 
     def on_mount(self) -> None:
         self.call_next(self._test_if_complete)
@@ -71,42 +67,19 @@ class PredictionScreen(ExerciseScreen):
     def _stored_choices(self) -> dict[str, str]:
         return choices_in(_text_with_class(self.book, self.exercise.name), self.exercise) or {}
 
-    @property
-    def question(self) -> Question:
-        return self.questions[self.index]
-
-    @property
-    def _open_indexes(self) -> list[int]:
-        """The indexes of the questions that have no right answer yet."""
-        return [index for index, each in enumerate(self.questions) if self.choices.get(each.story.name) != each.outcome]
-
-    @property
-    def _is_right(self) -> bool:
-        return self.index not in self._open_indexes
-
-    @property
-    def _deck(self) -> Deck:
-        """The rounds that the learner may see. Until the answer is right, they end at the question."""
-        return self.question.whole if self._is_right else self.question.beginning
-
-    @property
-    def _last_round(self) -> int:
-        return self.question.end if self._is_right else self._deck.last
-
     def _show_question(self, index: int) -> None:
-        self.index = index
-        self.at = self._last_round
+        self.quiz.go_to(index)
         self.canvas.scrolled = 0
 
     # -- keys ----------------------------------------------------------------------------------------------------------
 
     def action_choose(self, number: int) -> None:
-        story = self.question.story
-        if 1 <= number <= len(story.claims) and not self._is_right:
+        story = self.quiz.present.story
+        if 1 <= number <= len(story.claims) and not self.quiz.is_right:
             self._store({story.name: story.claims[number - 1]})
 
     def action_start_over(self) -> None:
-        answers = self.choices
+        answers = self.quiz.choices
         if answers and not self.is_testing and self._store({}, keeps_others=False):
             self._cleared = answers
             self._show_question(0)
@@ -132,15 +105,15 @@ class PredictionScreen(ExerciseScreen):
             self.notice = tr("Your last change is not saved: {reason}", reason=error)
             self._was_refused = True
             return False
-        self.choices = answers
+        self.quiz.choices = answers
         folders.remember(self.book)  # It may have been untouched until now.
         self.notice = folders.move_notice(self.book)
-        self._show_question(self.index)
+        self._show_question(self.quiz.index)
         self._test_if_complete()
         return True
 
     def _test_if_complete(self) -> None:
-        if self._open_indexes or self.book.verdicts[self.exercise.name] == "passed":
+        if self.quiz.open_indexes or self.book.verdicts[self.exercise.name] == "passed":
             return
         try:
             runnable = self.book.runnable()
@@ -164,12 +137,12 @@ class PredictionScreen(ExerciseScreen):
         self._goes_on_after_tests = False
 
     def action_forward(self) -> None:
-        if not self._is_right:
+        if not self.quiz.is_right:
             return
-        if self.index + 1 < len(self.questions):
-            self._show_question(self.index + 1)
-        elif self._open_indexes:
-            self._show_question(self._open_indexes[0])
+        if self.quiz.index + 1 < len(self.quiz.questions):
+            self._show_question(self.quiz.index + 1)
+        elif self.quiz.open_indexes:
+            self._show_question(self.quiz.open_indexes[0])
         else:
             self.action_skip()
 
@@ -180,13 +153,13 @@ class PredictionScreen(ExerciseScreen):
             self.action_leave("next")
 
     def action_back(self) -> None:
-        if self.index > 0:
-            self._show_question(self.index - 1)
+        if self.quiz.index > 0:
+            self._show_question(self.quiz.index - 1)
         else:
             self.action_leave("back")
 
     def action_round(self, by: int) -> None:
-        self.at = max(0, min(self.at + by, self._last_round))
+        self.quiz.at = max(0, min(self.quiz.at + by, self.quiz.last_round))
 
     def action_help(self) -> None:
         self.app.push_screen(help_dialog(prediction_keys()))
@@ -197,36 +170,38 @@ class PredictionScreen(ExerciseScreen):
         return STAGE
 
     def sheet(self, width: int, height: int) -> Sheet:
-        title = tr("Prediction {number} of {count}", number=self.index + 1, count=len(self.questions))
-        rounds = tr("← → picture {number}/{rounds}", number=self.at + 1, rounds=self._last_round + 1)
+        title = tr("Prediction {number} of {count}", number=self.quiz.index + 1, count=len(self.quiz.questions))
+        rounds = tr("← → picture {number}/{rounds}", number=self.quiz.at + 1, rounds=self.quiz.last_round + 1)
         head = step_heading(self.walk, width).add(heading(title, rounds, width, "amber"))
-        return picture_page(head, self._deck.slide(self.at), self._words(width), self._keys(width), width, height)
+        slide = self.quiz.deck.slide(self.quiz.at)
+        return picture_page(head, slide, self._words(width), self._keys(width), width, height)
 
     def _words(self, width: int) -> Sheet:
-        story = self.question.story
-        chosen = self.choices.get(story.name)
-        is_at_question = self.at == self.question.beginning.last
-        words = paragraph(translated(story.told) if is_at_question else self._deck.slide(self.at).sentence, width)
+        story = self.quiz.present.story
+        chosen = self.quiz.choices.get(story.name)
+        is_at_question = self.quiz.at == self.quiz.present.beginning.last
+        slide = self.quiz.deck.slide(self.quiz.at)
+        words = paragraph(translated(story.told) if is_at_question else slide.sentence, width)
         mark = Span(tr("✓ right"), "green", bold=True)
-        if not self._is_right:
-            mark = Span(tr("✗ your answer"), self._deck.slide(self.at).frame.failure, bold=True)
+        if not self.quiz.is_right:
+            mark = Span(tr("✗ your answer"), slide.frame.failure, bold=True)
         marks = [mark if claim == chosen else Span("") for claim in story.claims]
         answers = [story.in_words(claim) for claim in story.claims]
         words.add(choices_sheet(translated(story.question) or tr("How does it end?"), answers, width, marks))
-        if chosen in story.claims and not self._is_right:
+        if chosen in story.claims and not self.quiz.is_right:
             words.say(story.advice, width, bold=True)
         if self.is_testing:
             words.say(tr("The tests are running …"), width, "amber")
         return words.say(self.notice, width, "amber")
 
     def _keys(self, width: int) -> Sheet:
-        if not self._is_right:
-            main = (tr("1-{last}: choose an answer", last=len(self.question.story.claims)), "")
-        elif self._open_indexes or self.index + 1 < len(self.questions):
+        if not self.quiz.is_right:
+            main = (tr("1-{last}: choose an answer", last=len(self.quiz.present.story.claims)), "")
+        elif self.quiz.open_indexes or self.quiz.index + 1 < len(self.quiz.questions):
             main = (tr("Enter: next"), "forward")
         else:
             main = (tr("Enter: go on"), "forward")
         others = [(tr("n skip"), "skip"), (tr("p back"), "back"), (tr("l all steps"), "leave('contents')")]
-        if self.choices:
+        if self.quiz.choices:
             others.insert(0, (tr("x start over"), "start_over"))
         return key_row(main, [*others, (tr("q leave"), "app.quit")], width)
