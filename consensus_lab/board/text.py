@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import re
 from functools import lru_cache
 
-from consensus_lab.language.line_breaks import columns, letter_width
+from consensus_lab.language.line_breaks import columns, lines
 from consensus_lab.language.sentences import tr
 
-WORD = re.compile(r"(?:[⺀-鿿]|[^\s⺀-鿿]+)[，。：；！？、）”]*\s*|\s+")
+WORD = r"(?:[⺀-鿿]|[^\s⺀-鿿]+)[，。：；！？、）”]*\s*|\s+"
 """A piece of text after which a line may break: one Chinese character or a run of other letters, with the punctuation
-and the spaces that follow it."""
+and the spaces that follow it. The pattern is compiled on first use, because its ranges take milliseconds."""
 
 
 @lru_cache(maxsize=4096)
@@ -46,23 +45,7 @@ def shortened(text: str, width: int) -> str:
 @lru_cache(maxsize=1024)
 def wrapped(text: str, width: int) -> tuple[str, ...]:
     """Break a text into lines of at most this width. A word is split only if it is wider than a whole line."""
-    lines = [""]
-    for word in WORD.findall(printable(text)):
-        word_width = width_of(word.rstrip())
-        if lines[-1] and width_of(lines[-1]) + word_width > width:
-            lines.append("")
-        if word_width <= width:
-            lines[-1] += word if lines[-1] else word.lstrip()  # a line does not begin with a space
-            continue
-        # The word is too wide, so it fills lines letter by letter.
-        used_width = 0
-        for letter in word:
-            if used_width and used_width + letter_width(letter) > width:
-                lines.append("")
-                used_width = 0
-            lines[-1] += letter
-            used_width += letter_width(letter)
-    return tuple(line.rstrip() for line in lines if line.strip())
+    return tuple(line for line in lines(printable(text).lstrip(), width) if line)
 
 
 def digits(data: bytes, most: int) -> str:

@@ -13,7 +13,7 @@ OPENING = "（【《“‘"
 """The punctuation with which no line may end."""
 CLOSING = "，。；：！？、）】》”’…"
 """The punctuation with which no line may begin."""
-PIECE = rf"[{OPENING}]*(?:[{WIDE}]|[^\s{WIDE}{OPENING}{CLOSING}]+)?[{CLOSING}]*\s*"
+PIECE = rf"[{OPENING}]*(?:[{WIDE}]|[^\s{WIDE}{OPENING}]+)?[{CLOSING}]*\s*"
 """What stays together: a word or a Chinese character, with its punctuation and the blanks after it.
 
 The pattern is compiled on first use, because its wide ranges take milliseconds, and every command imports this module.

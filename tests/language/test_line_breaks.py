@@ -36,6 +36,11 @@ def test_no_line_begins_with_a_closing_sign():
     assert not any(line[0] in CLOSING for width in range(12, 60) for line in lines(STORY, width))
 
 
+@pytest.mark.parametrize("word", ["“Vote”.", "/locks…007", "doesn’t"])
+def test_a_quotation_mark_or_an_ellipsis_does_not_split_a_word(word):
+    assert lines(f"a {word}", len(word) + 1) == ["a", word]
+
+
 @pytest.mark.parametrize(("text", "width", "fits"), [("abc", 2, "ab"), ("选定 red", 4, "选定"), ("选定 red", 3, "选")])
 def test_the_beginning_of_a_text(text, width, fits):
     assert beginning(text, width) == fits

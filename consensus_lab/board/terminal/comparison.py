@@ -356,7 +356,7 @@ class _Column:
 def _wrapped_code(text: str, width: int) -> list[str]:
     """Wrap a text. A word that is too long for a line is broken where code or a path has a joint."""
     lines = [""]
-    for word in WORD.findall(printable(text)):
+    for word in re.findall(WORD, printable(text)):
         parts = [word] if width_of(word.rstrip()) <= width else JOINT.findall(word)
         for part in parts:
             if width_of((lines[-1] + part).rstrip()) <= width:

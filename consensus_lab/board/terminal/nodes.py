@@ -93,7 +93,7 @@ def _phrases_of_chip(chip: Chip, width: int, is_faded: bool) -> list[Phrase]:
 def _word_by_word(span: Span) -> list[Phrase]:
     phrases = []
     joiner = SEPARATOR
-    for word in WORD.findall(span.text):
+    for word in re.findall(WORD, span.text):
         spans = [span._replace(text=word.rstrip())] if span.filled else colored(word.rstrip(), span.tone, span.bold)
         phrases.append(Phrase(spans, joiner, is_fragment=True))
         joiner = " " if word.endswith(" ") else ""
