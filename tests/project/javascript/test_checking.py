@@ -20,7 +20,7 @@ CLEAN = {
         lab.rename = (title) => { document.title = lab.tr(title); };
     })(window.ConsensusLab);""",
     "tests/new.mjs": """import { hostname } from "node:os";
-        import { twice } from "./compatibility/pyodide.mjs";
+        import { twice } from "./project/compatibility/pyodide.mjs";
         console.log(twice(hostname().length), process.argv);""",
     "tests/new.cjs": 'console.log(require("node:os").hostname());',
 }
@@ -47,7 +47,7 @@ def test_clean_files_pass_even_if_they_import_an_old_one(tmp_path: Path):
     ("name", "text", "error"),
     [
         ("site/pages/new.js", "document.title = process.argv[0];", "Cannot find name 'process'"),
-        ("tests/new.mjs", 'import { twice } from "./compatibility/pyodide.mjs";\ntwice(1).trim();', "TS2339"),
+        ("tests/new.mjs", 'import { twice } from "./project/compatibility/pyodide.mjs";\ntwice(1).trim();', "TS2339"),
         ("site/a new (one).js", "debugger;", "no-debugger"),
     ],
 )
