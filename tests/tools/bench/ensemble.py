@@ -9,9 +9,8 @@ Run: ``make bench ARGS=ensemble``. $PARTS chooses, as in PARTS=write,million, an
     catch_up    the memory for catching up on 1 GB of log, and for restarting with it
     million     the processor time for a start with a million nodes
 
-With SHARE=0.1 the last three have a tenth of their size. With ``--markdown``, as in ``python -m
-tests.tools.bench.ensemble
---markdown``, the tables are printed as Markdown.
+With SHARE=0.1 the last three have a tenth of their size. With ``--markdown``, as in
+``python -m tests.tools.bench.ensemble --markdown``, the tables are printed as Markdown.
 """
 
 from __future__ import annotations
