@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from typing import Any
 
 import pytest
@@ -45,12 +46,16 @@ def test_every_figure_can_be_taken_over(story: str) -> None:
     edit_and_search(story, next((at for at, verb in enumerate(verbs, 1) if verb in ("cut", "partition", "pause")), 1))
 
 
-@pytest.mark.soak(in_ci=OF_EACH_FAMILY, covering=FAMILIES)
+@pytest.mark.soak(
+    in_ci=[*OF_EACH_FAMILY, "copies/two-writers"], covering=f"{FAMILIES}, and a crash that loses messages"
+)
 @pytest.mark.parametrize("story", FIGURES)
 def test_every_figure_can_be_taken_over_at_its_end(story: str) -> None:
     told = edit_and_search(story, None)
     fault = next(offer["choice"] for offer in offered(told, END) if offer["verb"] in ("crash", "recover"))
-    assert choices(ask("take", run=told["run"], place=END, choice=fault))[-1] == fault
+    taken = choices(ask("take", run=told["run"], place=END, choice=fault))[-1]
+    # A crash also loses the node's messages that were never drawn, and its step then names them.
+    assert re.fullmatch(rf"{re.escape(fault)}( reaching nobody| losing( \w+:\d+)+)?", taken)
     assert "wrong" not in ask("take", run=told["run"], place=END, choice=None)
 
 
