@@ -43,6 +43,11 @@ FEWER_FILES = r"""
 class Files(SimpleHTTPRequestHandler):
     extensions_map = TYPES
 
+    def send_head(self):
+        # This date counts whole seconds, so a build that is published within a second would seem to be unchanged.
+        del self.headers["If-Modified-Since"]
+        return super().send_head()
+
     def end_headers(self):
         self.send_header("Cache-Control", "no-cache")
         super().end_headers()
