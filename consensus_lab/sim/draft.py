@@ -204,11 +204,6 @@ class Draft:
         """Send one message. `depth` is that of the message itself, which is one more than that of its cause."""
         self.perform(sender, [Send(to, message)], depths=[depth - 1])
 
-    def receive(self, envelope: Envelope) -> None:
-        """Deliver an envelope."""
-        self.network = self.network.minus(envelope)
-        self.act(envelope.to, envelope.sender, envelope.message, envelope.depth)
-
     def disconnect(self, a: Address, b: Address) -> None:
         """Lose the connection of a and b with all messages on it, and notify those of them that have a rule for it."""
         self.network = self.network.minus(*self.network.on((a, b)), *self.network.on((b, a)))

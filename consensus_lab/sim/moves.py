@@ -96,8 +96,8 @@ class Heard(Deliver):
     def perform(self, draft: Draft) -> None:
         envelope = self.envelope(draft)
         overtaken = (other for other in draft.network.on(envelope.link) if other.serial < envelope.serial)
-        draft.network = draft.network.minus(*overtaken)
-        draft.receive(envelope)
+        draft.network = draft.network.minus(*overtaken).minus(envelope)
+        draft.act(envelope.to, envelope.sender, envelope.message, envelope.depth)
 
 
 @value
