@@ -2,8 +2,8 @@
 
 ``python -m tests.tools.bench.projects audit [PROJECT [SELECTION ...]]`` prints a line for each mistake, and then a
 table. A selection is a stage such as ``3``, a part such as ``2.1``, or the name of a mistake. If the report of a
-mistake has a guess or a symptom, a second line names the clue in `narrator/clues` that it comes from, and quotes it.
-Read that sentence beside the mistake to judge whether it is true of the code.
+mistake has a guess or a symptom, a second line names the clue in `board/narrator/clues` that it comes from, and
+quotes it. Read that sentence beside the mistake to judge whether it is true of the code.
 
 The folder `audit` has two files for each project.
 
