@@ -25,6 +25,7 @@ COMMITS = {
     "0.10.0": "0a19dddbc",
     "0.11.0": "0f50ebe4f",
     "0.12.0": "dd2fd0b10",
+    "0.13.0": "f6a130822",
 }
 """The oldest release is first. `make release` adds an entry, and the tests of releases then include it."""
 

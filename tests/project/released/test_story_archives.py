@@ -29,6 +29,7 @@ DIGESTS = {
     "0.10.0": "942eb8fc77b2da8c",
     "0.11.0": "455bb92a3d208711",
     "0.12.0": "a4e7b988af02bdad",
+    "0.13.0": "b7c2d806c1b4ef7a",
 }
 """Of what each release says about its stories. `make release` adds an entry. Never change one."""
 
