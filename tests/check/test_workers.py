@@ -5,6 +5,7 @@ import signal
 from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -208,3 +209,40 @@ def test_a_search_goes_on_alone_if_it_cannot_fork(monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(os, "fork", refuse)
     with closing(Helpers(is_odd, int, 3)) as helpers:
         assert helpers.answers(NUMBERS) == ODD
+
+
+# -- when to fork -----------------------------------------------------------------------------------------------------
+
+
+def ask_useless_helpers(monkeypatch: pytest.MonkeyPatch, *, seconds_of_rules: float) -> None:
+    """Run 30 rounds with 2.5 seconds of questions each. A fork costs one second, and its helper answers nothing."""
+    search = os.getpid()
+    seconds: list[float] = []
+    monkeypatch.setattr(parallel, "time", SimpleNamespace(process_time=lambda: sum(seconds)))
+    monkeypatch.setattr(parallel, "FORK_SECONDS", 1)
+    monkeypatch.setattr(parallel, "LEAST_SAVED_SHARE", 0.1)
+
+    def question(number: int) -> bool:
+        if os.getpid() != search:
+            os._exit(0)
+        seconds.append(2.5 / len(NUMBERS))
+        return is_odd(number)
+
+    with closing(Helpers(question, int, 2)) as helpers:
+        for _ in range(30):
+            seconds.append(seconds_of_rules)
+            assert helpers.answers(NUMBERS) == ODD
+
+
+def test_a_search_that_spends_its_time_in_rules_forks_no_helper(
+    monkeypatch: pytest.MonkeyPatch, forked: list[int]
+) -> None:
+    ask_useless_helpers(monkeypatch, seconds_of_rules=20)
+    assert not forked
+
+
+def test_helpers_that_save_nothing_are_forked_less_and_less_often(
+    monkeypatch: pytest.MonkeyPatch, forked: list[int]
+) -> None:
+    ask_useless_helpers(monkeypatch, seconds_of_rules=0)
+    assert len(forked) == 3  # after a loss of 1, 4 and 16 seconds

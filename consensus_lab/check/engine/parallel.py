@@ -10,7 +10,10 @@ it gets there. So a helper can simply skip a question that raises an exception, 
 state that is newer than the helper. If the error is real, the search meets it itself, in the right order.
 
 Helpers become less useful as the search finds new local states. When the search has lost as much time by that as new
-helpers cost, it forks new ones.
+helpers cost, it forks new ones. A search whose invariants are cheap never gets there, and so runs as on one core.
+
+Helpers may also save less than they cost, for example if other programs keep the cores busy. Each time that happens,
+the search waits much longer before the next fork. All times are processor time, so waiting for a core causes no fork.
 """
 
 from __future__ import annotations
@@ -33,12 +36,19 @@ LEAST_SAVED_SHARE = 0.1
 """New helpers are forked only if they could have saved this share of all the time since the last fork. If invariants
 take only a small part of the time, the slow writes after a fork cost more than helpers save.
 """
+BACKOFF = 4
+"""After helpers that saved less than they cost, the search must lose this many times as much before it forks again."""
 FEWEST_QUESTIONS = 64
 """Fewer questions are not worth a message to a helper."""
 MOST_QUESTIONS = 1 << 18
 """How many questions are open at a time. The shared memory has a slot for each."""
 HELPER_TIME_LIMIT = 60
 """A busy helper ends by itself after this many seconds, in case the search was killed while an invariant loops."""
+
+
+def _fork_cost() -> float:
+    """Estimate the seconds that this process would lose by forking helpers now."""
+    return FORK_SECONDS + FORK_SECONDS_PER_BYTE * memory_in_use()
 
 
 class Helpers:
@@ -57,7 +67,10 @@ class Helpers:
         self._workers = workers if hasattr(os, "fork") else 1
         self._pipes: dict[int, Connection] = {}  # to each helper, by its process id
         self._lost_seconds = 0.0  # the time that up-to-date helpers would have saved since the last fork
-        self._last_fork_time = time.perf_counter()
+        self._saved_seconds = 0.0  # the time that the present helpers have saved
+        self._failed_forks = 0  # how many forks in a row, before the last one, have saved less than they cost
+        self._last_fork_cost = 0.0  # in seconds
+        self._last_fork_time = time.process_time()
         self._round = 0
         self._slots = memoryview(mmap.mmap(-1, 8 * MOST_QUESTIONS)).cast("q")  # integers of 8 bytes
 
@@ -81,7 +94,7 @@ class Helpers:
         code_for_no = 2 * self._round
         self._send_questions(states, code_for_no)
 
-        start_time = time.perf_counter()
+        start_time = time.process_time()
         answered_here = 0
         slots = self._slots
         for position, state in enumerate(states):
@@ -89,19 +102,28 @@ class Helpers:
                 slots[position] = code_for_no + self._question(state)  # True adds 1, which gives the code for yes
                 answered_here += 1
 
-        # Helpers skip the states that are newer than their fork. Add up the time that this costs here, to know when it
-        # pays to fork again.
-        fair_share = len(states) / self._workers
-        if answered_here > fair_share:
-            seconds = time.perf_counter() - start_time
-            self._lost_seconds += seconds * (1 - fair_share / answered_here)
+        self._account_for_round(len(states), answered_here, time.process_time() - start_time)
         return self._read_answers(states, code_for_no)
+
+    def _account_for_round(self, asked: int, answered_here: int, seconds: float) -> None:
+        """Add up the time that the helpers have saved, and the time that up-to-date ones would have saved beyond it."""
+        seconds_per_answer = seconds / max(answered_here, 1)
+        self._saved_seconds += (asked - answered_here) * seconds_per_answer
+        fair_share = asked / self._workers
+        if answered_here > fair_share:  # helpers skip the states that are newer than their fork
+            self._lost_seconds += (answered_here - fair_share) * seconds_per_answer
 
     def _is_worth_forking(self) -> bool:
         """Return whether outdated or missing helpers have cost more time by now than it takes to fork new ones."""
-        fork_cost = FORK_SECONDS + FORK_SECONDS_PER_BYTE * memory_in_use()
-        seconds_since_fork = time.perf_counter() - self._last_fork_time
-        return self._lost_seconds >= max(fork_cost, LEAST_SAVED_SHARE * seconds_since_fork)
+        least_loss: float = _fork_cost() * BACKOFF ** self._count_failed_forks()
+        seconds_since_fork = time.process_time() - self._last_fork_time
+        return self._lost_seconds >= max(least_loss, LEAST_SAVED_SHARE * seconds_since_fork)
+
+    def _count_failed_forks(self) -> int:
+        """Return how many forks in a row, up to the last one, have so far saved less than they cost."""
+        if self._saved_seconds >= self._last_fork_cost:
+            return 0
+        return self._failed_forks + 1
 
     def _send_questions(self, states: Sequence[int], code_for_no: int) -> None:
         """Deal the states out to the helpers in turn, from the last one backwards, each with its slot's position."""
@@ -129,8 +151,11 @@ class Helpers:
     def _fork(self) -> None:
         """Replace the helpers with new ones, or with as many as the system allows."""
         self.close()
+        self._failed_forks = self._count_failed_forks()
         self._lost_seconds = 0.0
-        self._last_fork_time = time.perf_counter()
+        self._saved_seconds = 0.0
+        self._last_fork_cost = _fork_cost()
+        self._last_fork_time = time.process_time()
         search_pid = os.getpid()
         try:
             with suppress(OSError), warnings.catch_warnings():
