@@ -1,14 +1,19 @@
 """How much sooner one `check` ends on all cores than on one.
 
 Each search runs in a new process, with one worker and with all in turn. A line shows the round with the median ratio.
+The column `helpers` has the most processes that a search has forked. With none, both sides do the same work in one
+process, so their ratio shows only how much the machine's speed varies.
 """
 
 from __future__ import annotations
 
+import json
+import os
 import subprocess
 import sys
 from collections.abc import Callable
 from functools import partial
+from typing import NamedTuple
 
 from consensus_lab.check import Exploration, explore
 from consensus_lab.check.claims import Always
@@ -24,27 +29,59 @@ SEARCHES: dict[str, Callable[..., Exploration]] = {
 """The first word says what takes most of the time."""
 
 
-def speed(name: str, workers: int) -> float:
-    """The states that a new process searches in a second."""
-    search = [sys.executable, "-m", "tests.tools.bench.cores", name, str(workers)]
-    return float(subprocess.run(search, check=True, capture_output=True, text=True).stdout)
+class Result(NamedTuple):
+    """What one search has measured."""
+
+    speed: float  # states in a second
+    helpers: int  # how many processes it has forked
+
+
+class Round(NamedTuple):
+    """The same search on one core and on all."""
+
+    one: Result
+    every: Result
+
+    @property
+    def ratio(self) -> float:
+        return self.every.speed / self.one.speed
+
+
+def search(name: str, workers: int) -> Result:
+    """Run a search in this process."""
+    forks: list[None] = []
+    os.register_at_fork(after_in_parent=lambda: forks.append(None))
+    exploration = SEARCHES[name](workers=workers)
+    verdict = exploration.judge(Always(exploration.cast.invariants))
+    return Result(verdict.progress.speed, len(forks))
+
+
+def search_in_new_process(name: str, workers: int) -> Result:
+    command = [sys.executable, "-m", "tests.tools.bench.cores", name, str(workers)]
+    return Result(*json.loads(subprocess.check_output(command)))
+
+
+def play_round(name: str, cores: int, number: int) -> Round:
+    """Each side goes first in every other round, so that a machine whose speed drifts favors neither."""
+    order = (1, cores) if number % 2 else (cores, 1)
+    results = {workers: search_in_new_process(name, workers) for workers in order}
+    return Round(results[1], results[cores])
 
 
 def main() -> None:
     """Print a line for each search."""
     cores = available_cores()
-    print(f"{'states in a second on the wall':<34}{'1 core':>11}{f'{cores} cores':>11}{'ratio':>7}  lowest and highest")
+    headings = f"{'1 core':>11}{f'{cores} cores':>11}{'helpers':>9}{'ratio':>7}  lowest and highest"
+    print(f"{'states in a second on the wall':<34}{headings}")
     for name in SEARCHES:
-        rounds = sorted(((speed(name, 1), speed(name, cores)) for _ in range(ROUNDS)), key=ratio)
-        one, every = median = rounds[ROUNDS // 2]
-        spread = f"{ratio(rounds[0]):.2f} to {ratio(rounds[-1]):.2f}"
-        print(f"{name:<34}{one:>11,.0f}{every:>11,.0f}{ratio(median):>7.2f}  {spread}", flush=True)
-
-
-def ratio(speeds: tuple[float, float]) -> float:
-    return speeds[1] / speeds[0]
+        rounds = [play_round(name, cores, number) for number in range(ROUNDS)]
+        rounds.sort(key=lambda each: each.ratio)
+        median = rounds[ROUNDS // 2]
+        speeds = f"{median.one.speed:>11,.0f}{median.every.speed:>11,.0f}"
+        most_helpers = max(each.every.helpers for each in rounds)
+        spread = f"{rounds[0].ratio:.2f} to {rounds[-1].ratio:.2f}"
+        print(f"{name:<34}{speeds}{most_helpers:>9}{median.ratio:>7.2f}  {spread}", flush=True)
 
 
 if __name__ == "__main__":
-    exploration = SEARCHES[sys.argv[1]](workers=int(sys.argv[2]))
-    print(exploration.judge(Always(exploration.cast.invariants)).progress.speed)
+    print(json.dumps(search(sys.argv[1], int(sys.argv[2]))))
