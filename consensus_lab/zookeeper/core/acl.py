@@ -282,7 +282,11 @@ def _validate_id(id: Id, providers: Providers) -> None:
 
 def needs_no_entry(acl: AccessList, ids: Ids) -> bool:
     """Return whether all is allowed, as it is for a superuser or with an empty ACL."""
-    return not acl or any(id.scheme == SUPER.scheme for id in ids)
+    # With a student's rules, each read comes here, and a loop is faster than `any`.
+    for id in ids:
+        if id.scheme == SUPER.scheme:
+            return True
+    return not acl
 
 
 def allows(acl: AccessList, perms: int, ids: Ids, providers: Providers) -> bool:

@@ -17,7 +17,13 @@ from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE, AccessList
 from consensus_lab.zookeeper.core.settings import Now
 from consensus_lab.zookeeper.wire import records as r
 from consensus_lab.zookeeper.wire.errors import Code, KeeperError
-from consensus_lab.zookeeper.wire.jute import MAX_BUFFER, InputArchive, JuteError, utf8
+from consensus_lab.zookeeper.wire.jute import (
+    MAX_BUFFER,
+    InputArchive,
+    JuteError,
+    text_of,
+    utf8,
+)
 from consensus_lab.zookeeper.wire.opcodes import (
     CREATES,
     EPHEMERAL_MODES,
@@ -32,6 +38,11 @@ if TYPE_CHECKING:
     from consensus_lab.zookeeper.core.connection import Connection
 
 _unpack_int = struct.Struct(">i").unpack_from
+
+PATH_AND_WATCH = frozenset(
+    {OpCode.exists, OpCode.get_data, OpCode.get_children, OpCode.get_children2}
+)
+"""The types of requests that consist of a path and the flag for a watch."""
 
 REQUEST_RECORDS: dict[int, type] = {
     OpCode.create: r.CreateRequest,
@@ -144,6 +155,17 @@ def decode_request(type: int, data: bytes, at: int = 0) -> Any:
         if record.path is None:
             raise JuteError("a path is null, but must not be")
         ops.append(_normalized_op(header.type, record))
+
+
+def decode_read(type: int, body: bytes) -> Any:
+    """Decode a read as `decode_request` does, but a frequent one more quickly."""
+    # The path stands between its length (4 bytes) and the flag for a watch (1).
+    path_length = len(body) - 5
+    if type in PATH_AND_WATCH and path_length > 0:
+        (announced_length,) = _unpack_int(body)
+        if announced_length == path_length:
+            return REQUEST_RECORDS[type](text_of(body[4:-1]), bool(body[-1]))
+    return decode_request(type, body)
 
 
 def decode_write(type: int, body: bytes) -> tuple[int, Any]:

@@ -14,7 +14,7 @@ from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.processors.reads import HotReads, Reads
-from consensus_lab.zookeeper.core.requests import decode_request, decode_write
+from consensus_lab.zookeeper.core.requests import PATH_AND_WATCH, decode_read, decode_request, decode_write
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.txns import encode_body
 from consensus_lab.zookeeper.wire.framing import framed
@@ -71,6 +71,16 @@ def test_set_data_is_read_as_the_general_codec_reads_it(data: bytes) -> None:
 def test_create_is_read_as_the_general_codec_reads_it(data: bytes) -> None:
     for _ in range(2):  # the second time, it knows the list
         assert decode_write(OpCode.create, data) == generally_decoded(OpCode.create, data)
+
+
+@given(st.sampled_from(sorted(PATH_AND_WATCH)), damaged(st.builds(GetDataRequest, TEXT, st.booleans())))
+@example(OpCode.get_data, b"\0\0\0\2/\xff\2")
+@example(OpCode.exists, b"\xff\xff\xff\xff")
+def test_a_read_is_decoded_as_the_general_codec_decodes_it(type: int, data: bytes) -> None:
+    decoded = OpCode.error, None
+    with suppress(JuteError):
+        decoded = type, decode_read(type, data)
+    assert decoded == generally_decoded(type, data)
 
 
 @given(st.builds(SetDataTxn, TEXT, DATA, INT))

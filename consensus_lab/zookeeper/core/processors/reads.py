@@ -16,7 +16,7 @@ from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.connection import HEADER_SIZE, Connection
 from consensus_lab.zookeeper.core.data_node import STAT, DataNode
 from consensus_lab.zookeeper.core.data_tree import DataTree
-from consensus_lab.zookeeper.core.requests import Op, decode_request
+from consensus_lab.zookeeper.core.requests import Op, decode_read
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.core.watches import Mode, WatchManager
 from consensus_lab.zookeeper.wire import records as r
@@ -61,7 +61,7 @@ class Reads:
         error = Code.OK
         try:
             has_body = type != OpCode.who_am_i
-            request = decode_request(type, data[at:end]) if has_body else None
+            request = decode_read(type, data[at:end]) if has_body else None
             read = WAYS[type]  # the method for this type of read
             body = read(self, connection, request)
         except KeeperError as refusal:
