@@ -2,8 +2,9 @@
 
 The part `start` measures the time from the key "Run my ZooKeeper" at the end of ZAB to the first confirmed write,
 beside the time from entering `zk show` in a shell. Every key is pressed as soon as the screen asks for it.
-The part `load` measures the throughput beside that of the library's rules. $PARTS chooses, as in PARTS=start, $CELLS
-chooses kinds of requests, and $ROUNDS says how often the two sides take turns.
+The part `load` measures the throughput beside that of the library's rules, for this version and for the last release.
+$RELEASE names another release, from 0.8.0 on. $PARTS chooses parts, as in PARTS=start, $CELLS chooses kinds of
+requests, and $ROUNDS says how often the sides take turns.
 """
 
 from __future__ import annotations
@@ -26,11 +27,15 @@ from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.grading.workbook import start
 from consensus_lab.zookeeper.teaching.own_server.parts import LESSONS
 from tests.patience import PATIENCE
+from tests.project.released.history import COMMITS, LAST_RELEASE
 from tests.tools.bench.ensemble_load import Figures, measure, median_of
 from tests.tools.bench.zookeeper import ROUNDS
 from tests.tui.terminal import Terminal
-from tests.zookeeper.ensemble.servers import OURS, SOLVED, ensemble
+from tests.zookeeper.ensemble.servers import OURS, RELEASED, RELEASED_AND_SOLVED, SOLVED, ensemble
 
+RELEASE = os.environ.get("RELEASE", LAST_RELEASE)
+VERSIONS = {RELEASE: (RELEASED, RELEASED_AND_SOLVED), "now": (OURS, SOLVED)}
+"""For each version, the kind of server that runs the library's rules, and the kind that runs the learner's."""
 LAB = shlex.join([sys.executable, "-m", "consensus_lab"])
 GO_TO_THE_ENDING = """
 from consensus_lab.grading.lessons import find_lesson
@@ -97,18 +102,19 @@ def compare_starts() -> None:
 
 def compare_throughput() -> None:
     cells = tuple(os.environ.get("CELLS", "").split(","))
-    rounds: dict[str, list[dict[str, Figures]]] = {OURS: [], SOLVED: []}
+    rounds: dict[str, list[dict[str, Figures]]] = {kind: [] for kinds in VERSIONS.values() for kind in kinds}
     with tempfile.TemporaryDirectory() as name:
         zkload = Path(name, "zkload")
         subprocess.run(["gcc", "-O2", "-o", zkload, Path(__file__).with_name("zkload.c")], check=True)
         for kind in [*rounds] * ROUNDS:
-            with ensemble(Path(name, kind), 3 * kind) as servers:
+            with ensemble(Path(name, kind), 3 * kind, release=COMMITS[RELEASE]) as servers:
                 rounds[kind].append(dict(measure(servers, zkload, cells)))
             shutil.rmtree(servers.folder)
-    print(f"{'requests per second':<28}{'library':>10}{'32 rules':>10}{'ratio':>7}")
+    print(f"{'requests per second':<28}{'version':<10}{'library':>10}{'32 rules':>10}{'ratio':>7}")
     for cell in rounds[OURS][0]:
-        library, own = (median_of([each[cell] for each in side]).per_second for side in rounds.values())
-        print(f"{cell:<28}{library:>10,.0f}{own:>10,.0f}{own / library:>7.2f}")
+        for version, kinds in VERSIONS.items():
+            library, own = (median_of([each[cell] for each in rounds[kind]]).per_second for kind in kinds)
+            print(f"{cell:<28}{version:<10}{library:>10,.0f}{own:>10,.0f}{own / library:>7.2f}")
 
 
 def main() -> None:

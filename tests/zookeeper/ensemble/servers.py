@@ -21,10 +21,11 @@ from tests.ports import free_ports
 from tests.project.released.history import COMMITS, LAST_RELEASE, source_of
 from tests.zookeeper.serve.apache import JARS, QUICK
 from tests.zookeeper.serve.wire import four_letters
-from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS
+from tests.zookeeper.teaching.own_server.learner import ON_ALL_SOLUTIONS, SOLUTION_FILES
 
 OURS, APACHE, RELEASED = "o", "a", "r"
 SOLVED = "s"  # one of ours that runs the solutions of the lessons
+RELEASED_AND_SOLVED = "t"  # a released one that runs the solutions of its own release
 RELEASE = COMMITS[LAST_RELEASE]
 LINES = LocalEnsemble.settings
 LOOK_EVERY = 0.2  # seconds
@@ -32,14 +33,20 @@ LINES_TOLD = 40  # of a server's log, with a failure
 TICK = 2.0  # seconds, as in LINES
 
 
-def released_python() -> list[str]:
+def released_python(commit: str = RELEASE) -> list[str]:
     """The Python that has the package of that release. With -P, it ignores the package in this folder."""
-    return ["env", f"PYTHONPATH={source_of(RELEASE).name}", sys.executable, "-P"]
+    return ["env", f"PYTHONPATH={source_of(commit).name}", sys.executable, "-P"]
 
 
-def released_command() -> list[str]:
+def released_command(commit: str = RELEASE) -> list[str]:
     """The command that starts a server of that release."""
-    return [*released_python(), "-m", "consensus_lab", "zk", "serve"]
+    return [*released_python(commit), "-m", "consensus_lab", "zk", "serve"]
+
+
+def on_released_solutions(commit: str) -> list[str]:
+    """The options with which a server runs the solutions of that release."""
+    lessons = Path(source_of(commit).name, "lessons")
+    return [f"--peer={lessons / file.parent.name / file.name}" for file in SOLUTION_FILES]
 
 
 @dataclass
@@ -58,6 +65,7 @@ class Ensemble:
     inside: Callable[[int], list[str]] = lambda sid: []  # the beginning of a server's command
     # Given two servers and the quorum port of the second, the port at which the first calls it.
     route: Callable[[int, int, int], int] = lambda caller, callee, port: port
+    release: str = RELEASE  # the commit of the released servers
     running: dict[int, subprocess.Popen[bytes]] = field(default_factory=dict)
 
     def __post_init__(self) -> None:
@@ -84,7 +92,9 @@ class Ensemble:
         home = self.folder / str(sid)
         command = [sys.executable, "-m", "consensus_lab", "zk", "serve"]
         if self.kinds[sid - 1].lower() == RELEASED:
-            command = released_command()
+            command = released_command(self.release)
+        elif self.kinds[sid - 1].lower() == RELEASED_AND_SOLVED:
+            command = [*released_command(self.release), *on_released_solutions(self.release)]
         elif self.kinds[sid - 1].lower() == SOLVED:
             command += ON_ALL_SOLUTIONS
         elif self.kinds[sid - 1].lower() == APACHE:
