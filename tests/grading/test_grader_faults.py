@@ -189,4 +189,4 @@ def test_the_pinned_hypothesis_draws_the_recorded_cases():
     drawn = {name: getattr(pools, name) for name in ("flags", "longs", "paths", "zxids", "timeouts")}
     drawn |= {"steps": pools.steps(pools.words), "names": pools.some(pools.node_names, unique=True)}
     keeps(bool, lambda trial, **case: cases.append(case), cases=20, **drawn)
-    assert hashlib.sha256(repr(cases).encode()).hexdigest()[:16] == "acd14da5a73dc1ec"
+    assert hashlib.sha256(repr(cases).encode()).hexdigest()[:16] == "b9806276d28300d2"

@@ -13,7 +13,7 @@ This file must not import hypothesis, which is slow to load and which the tests 
 
 import os
 
-HYPOTHESIS = "6.170.15"
+HYPOTHESIS = "6.187.2"
 """The version that pyproject.toml pins. Another one draws other cases."""
 
 # On import, hypothesis would load the plugins of all installed packages. One of them can take longer than a grading.
