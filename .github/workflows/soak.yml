@@ -32,18 +32,18 @@ jobs:
     steps:
       - name: Install what the next steps need
         run: apt-get update && apt-get install -y --no-install-recommends bzip2 ca-certificates curl gcc git libc6-dev zstd
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the tests install earlier releases from the history
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
-      - uses: actions/setup-node@v6
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - name: Fetch the results of an earlier attempt
-        uses: actions/cache/restore@v5
+        uses: actions/cache/restore@v6
         with:
           path: /tmp/cache/consensus-lab/soak
           key: soak-${{ github.run_id }}-${{ matrix.part }}-${{ github.run_attempt }}
@@ -55,7 +55,7 @@ jobs:
           bash .ci/run soak "$PART"
       - name: Keep the results for the next attempt
         if: ${{ failure() }}
-        uses: actions/cache/save@v5
+        uses: actions/cache/save@v6
         with:
           path: /tmp/cache/consensus-lab/soak
           key: soak-${{ github.run_id }}-${{ matrix.part }}-${{ github.run_attempt }}

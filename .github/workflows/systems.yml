@@ -22,10 +22,10 @@ jobs:
     env:
       PYTHONUTF8: "1" # the tests read their own files as UTF-8
     steps:
-      - uses: actions/checkout@v6
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
+      - uses: actions/setup-python@v7
         with:
           python-version: "3.15"
       - name: Install
