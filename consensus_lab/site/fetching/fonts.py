@@ -9,19 +9,18 @@ from consensus_lab.site.fetching.archives import checksum
 from consensus_lab.site.fetching.package_cache import cache_folder, cached
 from consensus_lab.site.fetching.pinned import Package, Pin, pinned_files
 
-OPEN_FONT_LICENSE = Pin(4_314, "18aabf190848725e2576eefb5c29ba06aac1029d02132252a7f312eac2e50cf3")
 FONT_PACKAGES = (
     Package(
         "@fontsource-variable/source-serif-4",
-        "5.3.2",
+        "6.0.3",
         {
             "files/source-serif-4-latin-wght-normal.woff2": Pin(
-                50_936, "382475f38242c52d42a3e5ff8dc69b5d73f10d0d21e4550b5fe232984688779a"
+                53_996, "e8000c959fb0cd87adafadd4d31f0c1eabd847b989f2c55b5104d10a56f2e2fc"
             ),
             "files/source-serif-4-latin-wght-italic.woff2": Pin(
-                51_576, "b4f56ddc9873487f1c9a3ad5bbce31982fe89b951f57e4604f62b4c8a540fb19"
+                55_236, "962e8716c6a69f4c2ec1b29423d4ca05c874f0a4c070a9efb2dfb936c651f450"
             ),
-            "LICENSE": OPEN_FONT_LICENSE,
+            "LICENSE": Pin(4_400, "5f94c3fd3a23131a417ab5a0c8452de57e70c3cfb9f604d88241f7065ebf9fd9"),
         },
     ),
     Package(
@@ -34,7 +33,7 @@ FONT_PACKAGES = (
             "files/source-sans-3-latin-wght-italic.woff2": Pin(
                 28_460, "5fbc14d56cea35e60596c72ca969b349443c6a536f74e11748eed8b3a396e61d"
             ),
-            "LICENSE": OPEN_FONT_LICENSE,
+            "LICENSE": Pin(4_314, "18aabf190848725e2576eefb5c29ba06aac1029d02132252a7f312eac2e50cf3"),
         },
     ),
 )
