@@ -15,7 +15,7 @@ from tests.zookeeper.interop.watching import deleted_in_the_end
 
 pytestmark = pytest.mark.long
 
-PACKAGE = "node-zookeeper-client@1.1.3"
+PACKAGE = "node-zookeeper-client@1.2.1"
 SCRIPT = Path(__file__).with_name("node_client.js")
 
 
