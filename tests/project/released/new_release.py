@@ -3,7 +3,7 @@
     python -m tests.project.released.new_release COMMIT NEXT OLDEST_PYTHON
 
 OLDEST_PYTHON is an interpreter of the oldest supported version, which has the package's dependencies. The release's own
-code answers its questions before the first file is written.
+code answers its questions before the first file is written. The next version begins with the latest hypothesis.
 """
 
 import lzma
@@ -16,9 +16,12 @@ import tomllib
 from pathlib import Path
 from typing import NamedTuple
 
+from packaging.version import Version
+
+from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.migrations.archives import archive_file
 from consensus_lab.scenarios.releases import current_release, release_number
-from tests.project.released import lecture_anchors, sheet_digests, story_archives
+from tests.project.released import hypothesis_pin, lecture_anchors, sheet_digests, story_archives
 from tests.project.released.history import ANCHORS_FILE, REPO, SAMPLES_FILE, source_of
 from tests.project.released.new_version import begin_version
 
@@ -182,9 +185,15 @@ def main(arguments: list[str]) -> None:
 
     tasks = remaining_tasks(REPO, release)
     try:
+        # pip is asked first, so that nothing has been written yet if there is no network.
+        latest_hypothesis = hypothesis_pin.latest_version()
         record(release, next_version, python)
     except subprocess.CalledProcessError:
         sys.exit("A step has failed with the error above. `git stash --include-untracked` undoes the earlier steps.")
+    if Version(latest_hypothesis) > Version(HYPOTHESIS):
+        print(f"Raising hypothesis from {HYPOTHESIS} to {latest_hypothesis}")
+        hypothesis_pin.raise_pin(REPO, HYPOTHESIS, latest_hypothesis)
+        tasks = [*hypothesis_pin.TASKS, *tasks]
     print(f"\nRelease {release.version} is recorded, and {next_version} has begun. These tasks are left to you:")
     for task in tasks:
         print(f"- {task}")

@@ -5,13 +5,15 @@ import runpy
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 from consensus_lab import __version__
+from consensus_lab.grading.promises import HYPOTHESIS
 from tests.conftest import needs
-from tests.project.released import story_archives
+from tests.project.released import hypothesis_pin, new_release, story_archives
 from tests.project.released.conftest import RELEASES
 from tests.project.released.history import COMMITS, REPO
 from tests.project.released.lecture_anchors import merged
@@ -138,6 +140,60 @@ def test_only_the_oldest_supported_python_is_accepted(tmp_path: Path, monkeypatc
     monkeypatch.setattr("tests.project.released.new_release.REPO", tmp_path)
     with pytest.raises(Refused, match=r"with Python 3\.1, but"):
         require_oldest_python(sys.executable)
+
+
+# -- the pin of hypothesis ---------------------------------------------------------------------------------------------
+
+
+def pinned_files(repository: Path) -> list[str]:
+    return [(repository / name).read_text("utf-8") for name in hypothesis_pin.PINS]
+
+
+@pytest.fixture
+def make_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Callable[[str], None]:
+    """Runs the command on copies of the pinned files, with this latest version of hypothesis. It records nothing."""
+    for name in hypothesis_pin.PINS:
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(REPO / name, tmp_path / name)
+
+    def record(*arguments: object) -> None:
+        assert pinned_files(tmp_path) == pinned_files(REPO), "the release must be recorded with its own hypothesis"
+
+    monkeypatch.setattr(new_release, "REPO", tmp_path)
+    monkeypatch.setattr(new_release, "checked_release", lambda *arguments: Release("1.9.0", "1234abcd"))
+    monkeypatch.setattr(new_release, "require_oldest_python", lambda python: None)
+    monkeypatch.setattr(new_release, "remaining_tasks", lambda *arguments: [])
+    monkeypatch.setattr(new_release, "record", record)
+
+    def run(latest_hypothesis: str) -> None:
+        monkeypatch.setattr(hypothesis_pin, "latest_version", lambda: latest_hypothesis)
+        main(["1234abcd", "1.10.0", "python"])
+
+    return run
+
+
+def test_the_next_version_begins_with_the_latest_hypothesis(make_release, tmp_path: Path, capsys):
+    make_release("99.0.0")
+    for before, after in zip(pinned_files(REPO), pinned_files(tmp_path), strict=True):
+        assert after == before.replace(HYPOTHESIS, "99.0.0") != before
+    assert "test_recorded_cases.py ARGS=--record" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("latest", [HYPOTHESIS, "6.99.0"], ids=["the same", "an older one"])
+def test_the_pin_stays_if_there_is_no_newer_hypothesis(make_release, latest: str, tmp_path: Path, capsys):
+    make_release(latest)
+    assert pinned_files(tmp_path) == pinned_files(REPO)
+    assert "hypothesis" not in capsys.readouterr().out
+
+
+@pytest.mark.long
+def test_a_hypothesis_that_the_browser_cannot_run_is_passed_over(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    (tmp_path / "hypothesis-99.0.0-cp314-cp314-pyemscripten_2026_0_wasm32.whl").touch()
+    (tmp_path / "hypothesis-99.1.0-cp314-cp314-manylinux2014_x86_64.whl").touch()
+    (tmp_path / "hypothesis-99.1.0.tar.gz").touch()
+    monkeypatch.setenv("PIP_NO_INDEX", "1")
+    monkeypatch.setenv("PIP_FIND_LINKS", tmp_path.as_uri())
+    assert hypothesis_pin.latest_version() == "99.0.0"
 
 
 # -- in a small repository ---------------------------------------------------------------------------------------------
