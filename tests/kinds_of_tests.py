@@ -56,6 +56,7 @@ def pytest_configure(config: pytest.Config) -> None:
 
     Hypothesis also draws from the constants in all of our modules that the process has imported so far. These depend on
     the tests that a worker of xdist got before, so the same seed would give other examples in each run.
+    With a fixed seed, it reads all modules that the test imports instead. Then an edit would change the examples.
     """
     gc.set_threshold(10_000, 10, 100)  # a full collection takes seconds in a worker that has run many tests
     soaks = config.getoption("--soak")
@@ -65,6 +66,8 @@ def pytest_configure(config: pytest.Config) -> None:
     hypothesis.core.global_force_seed = config.getoption("--first-seed") if soaks else None
     assert callable(providers._get_local_constants), "hypothesis has renamed it"
     providers._get_local_constants = Constants
+    assert callable(providers._get_imported_constants), "hypothesis has renamed it"
+    providers._get_imported_constants = lambda modules: Constants()
 
 
 @pytest.fixture
