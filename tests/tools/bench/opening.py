@@ -2,6 +2,7 @@
 
 Each start follows one of an empty Textual app, so that both meet the same load. The start page should take at most
 2 times as long as that app, and a story at most 2.5 times. Every start has empty settings, like a new user's.
+It needs uv.
 """
 
 from __future__ import annotations
@@ -9,10 +10,14 @@ from __future__ import annotations
 import os
 import tempfile
 import time
+from pathlib import Path
 from statistics import median
 from typing import NamedTuple
 from unittest.mock import patch
 
+import psutil
+
+from tests.tools.bench.installations import INSTALLERS, Seconds, installed_by, median_of, users_environment
 from tests.tools.bench.screen import EMPTY_APP, Terminal
 
 SIZE = (120, 40)
@@ -32,8 +37,8 @@ class Key(NamedTuple):
 class Start(NamedTuple):
     """The seconds that one start took."""
 
-    empty_app: float
-    first_frame: float
+    empty_app: Seconds
+    first_frame: Seconds
     first_key: float
 
 
@@ -47,20 +52,27 @@ FIRST_KEYS = {
 }
 
 
-def time_empty_app() -> float:
-    terminal = Terminal(EMPTY_APP, *SIZE)
+def cpu_time_of(terminal: Terminal) -> float:
+    """The seconds that all the threads of the screen have computed so far."""
+    times = psutil.Process(terminal.pid).cpu_times()
+    return times.user + times.system
+
+
+def time_empty_app(python: Path) -> Seconds:
+    terminal = Terminal(EMPTY_APP, *SIZE, python=str(python))
     try:
-        return terminal.first_paint()
+        return Seconds(terminal.first_paint(), cpu_time_of(terminal))
     finally:
         terminal.close()
 
 
-def time_start(command: str, key: Key) -> Start:
-    empty_app = time_empty_app()
-    with tempfile.TemporaryDirectory() as settings, patch.dict(os.environ, XDG_CONFIG_HOME=settings):
-        terminal = Terminal(["-m", "consensus_lab", *command.split(), "--lang", "en"], *SIZE)
+def time_start(python: Path, command: str, key: Key) -> Start:
+    with tempfile.TemporaryDirectory() as home, patch.dict(os.environ, users_environment(Path(home)), clear=True):
+        empty_app = time_empty_app(python)
+        program = str(python.with_name("consensus-lab"))
+        terminal = Terminal([program, *command.split(), "--lang", "en"], *SIZE, python=str(python))
         try:
-            first_frame = terminal.wait_for(IN_FIRST_FRAME) - terminal.begun
+            first_frame = Seconds(terminal.wait_for(IN_FIRST_FRAME) - terminal.begun, cpu_time_of(terminal))
             terminal.answer(quiet=READING_SECONDS, limit=READING_SECONDS)
             pressed = time.perf_counter()
             os.write(terminal.fd, key.typed)
@@ -70,15 +82,28 @@ def time_start(command: str, key: Key) -> Start:
     return Start(empty_app, first_frame, first_key)
 
 
-def main() -> None:
+def print_first_frame(command: str, starts: list[Start]) -> None:
+    first_frame = median_of([start.first_frame for start in starts])
+    empty_app = median_of([start.empty_app for start in starts])
+    clock_ratio = median(start.first_frame.clock / start.empty_app.clock for start in starts)
+    cpu_ratio = median(start.first_frame.cpu / start.empty_app.cpu for start in starts)
+    by_clock = f"{first_frame.clock:.2f} s, {clock_ratio:.2f} times an empty Textual app ({empty_app.clock:.2f} s)"
+    by_cpu = f"CPU time {first_frame.cpu:.2f} s, {cpu_ratio:.2f} times"
+    print(f"{command}: first frame {by_clock}; {by_cpu}")
+
+
+def time_installation(python: Path) -> None:
     for command, keys in FIRST_KEYS.items():
         for key in keys:
-            time_start(command, key)  # This compiles the modules.
-        starts_by_key = {key: [time_start(command, key) for _ in range(STARTS)] for key in keys}
-        starts = [start for of_one_key in starts_by_key.values() for start in of_one_key]
-        first_frame = median(start.first_frame for start in starts)
-        empty_app = median(start.empty_app for start in starts)
-        ratio = median(start.first_frame / start.empty_app for start in starts)
-        print(f"{command}: first frame {first_frame:.2f} s, {ratio:.2f} times an empty Textual app ({empty_app:.2f} s)")
+            time_start(python, command, key)  # This compiles the modules.
+        starts_by_key = {key: [time_start(python, command, key) for _ in range(STARTS)] for key in keys}
+        print_first_frame(command, [start for of_one_key in starts_by_key.values() for start in of_one_key])
         for key, of_one_key in starts_by_key.items():
             print(f"  {key.name}: {median(start.first_key for start in of_one_key) * 1000:.0f} ms", flush=True)
+
+
+def main() -> None:
+    for installer in INSTALLERS:
+        print(f"installed by {installer}")
+        with installed_by(installer) as python:
+            time_installation(python)

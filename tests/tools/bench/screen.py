@@ -44,7 +44,7 @@ EMPTY_APP = [str(Path(__file__).with_name("empty_app.py"))]
 class Terminal:
     """The screen in a child process, seen through a pty."""
 
-    def __init__(self, arguments: list[str], columns: int, rows: int) -> None:
+    def __init__(self, arguments: list[str], columns: int, rows: int, python: str = sys.executable) -> None:
         """`arguments` are those of the child's Python."""
         self.begun = time.perf_counter()
         self.pid, self.fd = pty.fork()
@@ -52,7 +52,7 @@ class Terminal:
             os.environ.update(TERM="xterm-256color", COLORTERM="truecolor", COLUMNS=str(columns), LINES=str(rows))
             os.environ.pop("NO_COLOR", None)
             os.environ.pop("PYTHONDONTWRITEBYTECODE", None)  # An installation keeps its modules compiled.
-            os.execv(sys.executable, [sys.executable, *arguments])
+            os.execv(python, [python, *arguments])
         fcntl.ioctl(self.fd, termios.TIOCSWINSZ, struct.pack("HHHH", rows, columns, 0, 0))
 
     def answer(self, quiet: float, limit: float) -> tuple[float | None, bytes]:
