@@ -29,6 +29,10 @@ rules that cannot be searched or replayed, and `reachable` returns the whole gra
 a learner's edited rules with scripts, random runs and searches.
 """
 
+# The fuzzer and the grader use parts of this package without a search. `explore` and `reachable` cannot be lazy,
+# because the modules of the same names would take their places.
+__lazy_modules__ = ["consensus_lab.check.verdict"]
+
 from consensus_lab.check.engine.bounds import Bound, Budget
 from consensus_lab.check.engine.freeze import Unfreezable
 from consensus_lab.check.explore import Exploration, explore

@@ -7,6 +7,14 @@ earlier release that did not have it.
 
 from __future__ import annotations
 
+# Only some reports need these.
+__lazy_modules__ = [
+    "consensus_lab.check.lint.processes",
+    "consensus_lab.check.lint.source",
+    "consensus_lab.check.lint.targets",
+    "consensus_lab.course.steps.own_rules",
+]
+
 import os
 import re
 import shutil

@@ -9,6 +9,12 @@ Many functions here set ``__tracebackhide__``, which tells pytest to leave them 
 
 from __future__ import annotations
 
+# Plain pytest's own process only collects the tests, and plays no run.
+__lazy_modules__ = [
+    "consensus_lab.check.fuzz.shortening",
+    "consensus_lab.check.fuzz.storms",
+]
+
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress

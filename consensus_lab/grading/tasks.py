@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+# The start page imports this module, and needs no kernel.
+__lazy_modules__ = ["consensus_lab.kernel"]
+
 import inspect
 import re
 import textwrap

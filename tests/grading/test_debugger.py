@@ -6,11 +6,14 @@ import select
 import subprocess
 import sys
 from contextlib import suppress
+from pathlib import Path
 
 import pytest
 
-from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.grading.workbook import start
+from consensus_lab.grading.grade import grade
+from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
+from consensus_lab.grading.workbook import Workbook, start
+from tests.grading.warm import cold
 from tests.patience import PATIENCE
 
 pytestmark = pytest.mark.long
@@ -63,3 +66,12 @@ def test_only_a_real_call_stops_and_only_the_user_ends_the_run(tmp_path):
         process.kill()
         process.wait()
         os.close(terminal)
+
+
+def test_a_new_process_of_the_grader_skips_set_trace_although_it_has_not_loaded_pdb(tmp_path: Path):
+    lesson = find_lesson("01")
+    file = tmp_path / "exercise.py"
+    file.write_text(lesson.read(SOLUTIONS) + "\nimport pdb; pdb.set_trace(); assert pdb.Pdb\n", "utf-8")
+    report = grade(Workbook(lesson, file), start=cold, only="CountingCoordinator")
+    assert report.passed
+    assert any(warning.startswith("Grading skips the breakpoint") for warning in report.warnings)

@@ -23,6 +23,9 @@ samples the runs of a large cast, so it can only refute an invariant. These are 
 Begin with `campaign`, which plays many seeds, and `simulation`, which plays one.
 """
 
+# The random runs of an exercise need no report.
+__lazy_modules__ = ["consensus_lab.check.fuzz.report"]
+
 from consensus_lab.check.fuzz.campaign import Campaign, Failure, Statistics
 from consensus_lab.check.fuzz.fault_profile import KINDS, MENU, menu_of
 from consensus_lab.check.fuzz.phases import Costs, Stalled

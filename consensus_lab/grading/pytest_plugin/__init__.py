@@ -16,6 +16,8 @@ Begin with `submission` and `ledger`.
 
 from __future__ import annotations
 
+import gc
+
 from consensus_lab.grading.pytest_plugin.libraries import require_libraries
 from consensus_lab.grading.pytest_plugin.shadowing import is_loading_a_lesson, prevent_shadowing
 
@@ -24,13 +26,17 @@ require_libraries()
 
 from consensus_lab.grading.pytest_plugin.early_process import start_process_for_tests
 
+RARE_COLLECTIONS = 20_000
+"""A threshold for the garbage collector. At Python's usual one, it takes a tenth of a grading."""
+
 if is_loading_a_lesson():
     start_process_for_tests()
+    gc.set_threshold(RARE_COLLECTIONS)  # The imports below create many objects, but hardly any garbage.
 
-import gc
 from collections.abc import Iterator
 from importlib import import_module
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -39,17 +45,17 @@ from consensus_lab.grading.difference_from_library import taught
 from consensus_lab.grading.findings import omitted_runs, title
 from consensus_lab.grading.lessons import Lesson, lesson_of
 from consensus_lab.grading.pictures.failures import taught_in
-from consensus_lab.grading.pytest_plugin.debugger import DebuggerHooks
 from consensus_lab.grading.pytest_plugin.items import describe_test, exercise_of, trace_name
 from consensus_lab.grading.pytest_plugin.ledger import LIMIT, Ledger
-from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
-from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
 from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_beside, load_for
 from consensus_lab.grading.workbook import PRIVATE, Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
 from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.sim.trace_files import Filing, filing
+
+if TYPE_CHECKING:
+    from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
 
 # The names under which two of the plugins are registered with pytest.
 LEDGER = "consensus-lab-ledger"
@@ -119,12 +125,18 @@ def pytest_configure(config: pytest.Config) -> None:
         return
     if not in_browser():
         choose()  # Choose the language. In a browser, Python has the page's language from its start.
-        gc.set_threshold(20_000)  # At Python's usual 700, garbage collection takes a tenth of a grading.
+        gc.set_threshold(RARE_COLLECTIONS)
     ledger = Ledger()
     config.pluginmanager.register(ledger, LEDGER)
+    # A process needs the hooks of only one kind of run, and does not wait for the imports of the other.
     if config.getoption("lab_log", None):
+        from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun
+
         config.pluginmanager.register(LoggedRun(ledger, config), LOGGED)
     else:
+        from consensus_lab.grading.pytest_plugin.debugger import DebuggerHooks
+        from consensus_lab.grading.pytest_plugin.plain_run import PlainRun
+
         plain_run = PlainRun(ledger)
         config.pluginmanager.register(plain_run)
         config.pluginmanager.register(DebuggerHooks())

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import pdb
 import sys
 import traceback
 from collections import Counter
 from collections.abc import Iterator
+from importlib.util import LazyLoader, find_spec, module_from_spec
 from pathlib import Path
 from types import FrameType, ModuleType
 from typing import Any
@@ -35,7 +35,7 @@ from consensus_lab.grading.pytest_plugin.ledger import Ledger, ReportWrapper
 from consensus_lab.grading.pytest_plugin.submission import NoClass, Unloadable, load
 from consensus_lab.grading.runner.control import suspect_error, typo_in
 from consensus_lab.grading.runner.events import Ending
-from consensus_lab.grading.runner.imports import import_ahead, import_from_source
+from consensus_lab.grading.runner.imports import finish_imports, import_ahead, import_from_source
 from consensus_lab.grading.runner.process_limits import SPAN_TO_EXPLAIN, Watchdog, limit_memory
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.sentences import tr
@@ -76,6 +76,7 @@ class LoggedRun:
             _allow_imports_from_lesson(orders.modules)
         tests_file = Path(config.args[0])
         import_ahead(tests_file)  # imports the libraries that the tests need, while their bytecode may still be cached
+        options.usepdb = False  # pytest's support for unittest reads this option of a plugin that we leave out
         if orders.memory:
             limit_memory(orders.memory)
         # The watchdog ends this process if it hangs. Every sign of progress gives it more time.
@@ -135,6 +136,8 @@ class LoggedRun:
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
         """Start to watch for cheating. At this point the tests are imported, and the submission is not yet."""
+        if self.orders.strict:
+            finish_imports()  # The guard protects only the modules that have been loaded.
         submission = Path(self._exercise_file)
         self._guard = Guard(self.orders, self._log, submission, self._traces, tests_folder=session.config.rootpath)
 
@@ -152,8 +155,8 @@ class LoggedRun:
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_protocol(self) -> Iterator[None]:
         """Disable `breakpoint()` and `pdb.set_trace()` during a test, so that a forgotten one costs no points."""
-        with breakpoints(self._skip_breakpoint), pytest.MonkeyPatch.context() as patch:
-            patch.setattr(pdb, "set_trace", sys.breakpointhook)
+        with breakpoints(self._skip_breakpoint):
+            setattr(_lazy_pdb(), "set_trace", sys.breakpointhook)  # noqa: B010 - this does not load the module
             return (yield)
 
     def _skip_breakpoint(self, frame: FrameType) -> None:
@@ -321,6 +324,18 @@ class LoggedRun:
     def pytest_sessionfinish(self) -> None:
         if self._coverage is not None:
             self._log.write({"coverage": list(self._coverage.lines())})
+
+
+def _lazy_pdb() -> ModuleType:
+    """The module `pdb`, whose code runs only if a submission imports it. That takes as long as several tests do."""
+    if "pdb" not in sys.modules:
+        spec = find_spec("pdb")
+        assert spec is not None
+        assert spec.loader is not None
+        spec.loader = LazyLoader(spec.loader)
+        sys.modules["pdb"] = module_from_spec(spec)
+        spec.loader.exec_module(sys.modules["pdb"])
+    return sys.modules["pdb"]
 
 
 def _allow_imports_from_lesson(folder: str) -> None:

@@ -251,6 +251,7 @@ def prepare_tests(file: Path, text: str) -> list[str]:
     ini_file.write_text("[pytest]\naddopts = --strict-markers\n", encoding="utf-8")
     arguments = ["-q", "--no-header", "--tb=no", "-p", "no:cacheprovider", "-p", PLUGIN]
     arguments += ["-p", "no:unraisableexception"]  # That plugin would collect all garbage five times at the end.
+    arguments += ["-p", "no:debugging"]  # That one would import pdb, and no debugger can stop in this process.
     return [*arguments, "-c", str(ini_file), f"--rootdir={file.parent}", str(file)]
 
 

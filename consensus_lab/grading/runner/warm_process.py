@@ -34,8 +34,8 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import IO, NoReturn
 
-from consensus_lab.grading.runner.child_process import Running, Start, started
-from consensus_lab.grading.runner.imports import import_for, stop_caching_bytecode
+from consensus_lab.grading.runner.child_process import PLUGIN, Running, Start, started
+from consensus_lab.grading.runner.imports import finish_imports, import_ahead, import_for, stop_caching_bytecode
 from consensus_lab.grading.runner.launcher import (
     ONCE,
     EarlyProcess,
@@ -239,6 +239,7 @@ def import_pytest() -> None:
     """Import pytest with its own plugins and ours."""
     with suppress(Exception):  # this only saves time, so it may fail if pytest renames its private modules
         import_module(READY_SESSION)
+        import_module(f"{PLUGIN}.logged_run")
         for name in import_module("_pytest.config").default_plugins:
             import_module(f"_pytest.{name}")
 
@@ -254,6 +255,7 @@ def warm_up(tests: Path) -> None:
         if f"{subject.package}.teaching.exercises" in sys.modules:
             with suppress(ImportError):  # The picture of a failing run shows the rows of the subject's board.
                 import_module(f"{subject.package}.teaching.board")
+    finish_imports()
     stop_caching_bytecode()
 
 
@@ -267,7 +269,8 @@ def main(arguments: list[str]) -> None:
     choose()  # the language
     if paths:
         tests, own_folder = paths
-        _get_ready(tests, own_folder)
+        warm_up(tests)
+        _collect_ahead(tests, own_folder)
     else:
         import_pytest()
     _serve_requests(once=ONCE in arguments)
@@ -275,8 +278,7 @@ def main(arguments: list[str]) -> None:
         shutil.rmtree(own_folder, ignore_errors=True)  # The input has ended, so the grader may have been killed.
 
 
-def _get_ready(tests: Path, own_folder: Path) -> None:
-    warm_up(tests)
+def _collect_ahead(tests: Path, own_folder: Path) -> None:
     with suppress(Exception):  # If pytest is broken, the run will say so.
         import_module(READY_SESSION).get_ready(tests, own_folder)
 
@@ -285,7 +287,10 @@ def _serve_requests(*, once: bool) -> None:
     """Run pytest for each line of the standard input."""
     for request in map(json.loads, sys.stdin):
         if isinstance(request, dict):
-            _get_ready(Path(request["tests"]), Path(request["folder"]))
+            # Somebody is already waiting for this process, so it imports only what a passing answer needs.
+            tests = Path(request["tests"])
+            import_ahead(tests)
+            _collect_ahead(tests, Path(request["folder"]))
             continue
         gc.freeze()  # Later garbage collections need not visit all that was imported.
         gc.enable()
