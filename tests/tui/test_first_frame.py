@@ -38,6 +38,8 @@ NOT_FOR_START_PAGE = (
     "tui.session",
     "tui.board.screen",
 )
+if sys.version_info >= (3, 15):  # Only then are imports lazy.
+    NOT_FOR_START_PAGE += ("kernel",)
 
 
 def loaded() -> set[str]:

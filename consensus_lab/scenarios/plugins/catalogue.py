@@ -7,6 +7,16 @@ story, is a scripted run. It is a file in the protocol's folder `teaching/storie
 
 from __future__ import annotations
 
+# Listing the stories needs no kernel.
+__lazy_modules__ = [
+    "consensus_lab.kernel",
+    "consensus_lab.kernel.cast",
+    "consensus_lab.kernel.client",
+    "consensus_lab.kernel.introspection",
+    "consensus_lab.kernel.notation",
+    "consensus_lab.scenarios.stand_ins",
+]
+
 import importlib
 import inspect
 import os

@@ -6,6 +6,12 @@ name. Its second part is a name in that module. A reference without a second par
 Parameters of a cast are written as on the command line: ``servers=5, reads=lease``.
 """
 
+# Listing the subjects needs none of their code, and so no kernel.
+__lazy_modules__ = [
+    "consensus_lab.kernel",
+    "consensus_lab.kernel.cast",
+]
+
 import importlib
 import os
 import re
