@@ -134,7 +134,8 @@ def is_a_stand_in(change: Change) -> bool:
     """Caches, counters and newly imported submodules change a module too, but they replace no function or constant."""
     if f"{change.owner.__name__}.{change.name}" in SET_BY_PYTEST:
         return False
-    if change.old is ABSENT or change.old is None:
+    is_lazy_import = type(change.old).__name__ == "lazy_import"  # Python 3.15 replaces it at its first use.
+    if change.old is ABSENT or change.old is None or is_lazy_import:
         return is_made_by_a_test(change.new)
     is_code = callable(change.old) or isinstance(change.old, ModuleType | property | classmethod)
     return is_code or change.name.isupper()
