@@ -10,20 +10,21 @@ from pathlib import Path
 from types import FunctionType
 from typing import Any
 
+import hypothesis
 import pytest
 
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.judged import tally
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, find_lesson
-from consensus_lab.grading.promises import judge, pools, recorded_cases
+from consensus_lab.grading.promises import HYPOTHESIS, judge, pools, recorded_cases
 from consensus_lab.grading.promises.judge import CASES, Trial, keeps
 from consensus_lab.grading.promises.recorded_cases import ABANDONED, END, file_of, heading
 from consensus_lab.grading.promises.single_node import pick
 from consensus_lab.grading.promises.trial import indices
 from consensus_lab.scenarios.user_modules import load_module
 
-LESSONS = ("01", "03")
-"""The lessons of the core path, in which a beginner waits for each verdict."""
+LESSONS = ("01", "02", "03", "04", "05", "06", "17")
+"""The lessons whose requirements draw from no pool, so that all their cases can be recorded."""
 
 
 def recording_of(kind: type, promise: FunctionType, *, cases: int = CASES, seed: int = 1, **options: Any) -> str:
@@ -57,6 +58,7 @@ def calls_of_keeps(lesson: Lesson) -> Iterator[ast.Call]:
 @pytest.mark.soak(in_ci=["01"], covering="the first lesson on the path")
 @pytest.mark.parametrize("lesson", [find_lesson(name) for name in LESSONS], ids=LESSONS)
 def test_the_recordings_have_what_hypothesis_draws_for_the_solution(lesson: Lesson, golden):
+    assert hypothesis.__version__ == HYPOTHESIS, "the heading of a recording names the pinned version"
     files = set()
 
     def compare(kind: type, promise: FunctionType, **options: Any) -> None:
