@@ -139,7 +139,7 @@ def test_every_command_ends_with_3_if_a_library_is_missing(solved: Workbook, tmp
     assert ",,0.0,class" in Path("grades.csv").read_text("utf-8"), "no score"
     monkeypatch.setenv("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")  # hypothesis has a plugin
     ran = subprocess.run([sys.executable, "-m", "pytest"], cwd="class/ada", capture_output=True, text=True, check=False)
-    assert (ran.returncode, "not judged, because" in ran.stdout) == (3, True), ran.stdout
+    assert (ran.returncode, "hypothesis is missing" in ran.stdout) == (3, True), ran.stdout
 
 
 @pytest.mark.parametrize("solution", [[], [SOLUTIONS]])

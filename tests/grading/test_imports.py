@@ -66,8 +66,14 @@ sys.addaudithook(note)
 """
 """A sitecustomize.py with which each of the two processes lists the files that it runs."""
 NEEDLESS = {
-    "pytest": ["grading/pytest_plugin/logged_run.py", "grading/credit/guard.py"],
-    "tests": ["pdb.py", "grading/pytest_plugin/plain_run.py", "grading/failing_case.py", "board/deck.py"],
+    "pytest": ["grading/pytest_plugin/logged_run.py", "grading/credit/guard.py", "hypothesis/core.py"],
+    "tests": [
+        "pdb.py",
+        "grading/pytest_plugin/plain_run.py",
+        "grading/failing_case.py",
+        "board/deck.py",
+        "hypothesis/core.py",
+    ],
 }
 NEEDLESS_WITH_LAZY_IMPORTS = {
     "pytest": ["check/fuzz/storms.py", "check/lint/targets.py", "check/verdict.py"],

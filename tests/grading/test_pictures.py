@@ -15,7 +15,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.pictures.demands import _offends, _omission
 from consensus_lab.grading.pictures.files import store_picture, stored_picture
 from consensus_lab.grading.projects.bank import hand_in, known_bugs
-from consensus_lab.grading.promises import judge
+from consensus_lab.grading.promises import drawing
 from consensus_lab.grading.promises.deeds import Deed, deeds_of, extras_among
 from consensus_lab.grading.promises.due import Demand, matches
 from consensus_lab.grading.promises.single_node import SingleNode
@@ -396,9 +396,9 @@ def test_the_solution_meets_every_demand(number, monkeypatch):
         unmet.extend(f"{extra} in {node.turn}" for extra in extras_among(deeds_of(node.turn.effects), demands))
         must(node, holds, why, *demands, **wording)
 
-    settings = judge._settings
+    settings = drawing._settings
     monkeypatch.setattr(SingleNode, "must", checking_must)
-    monkeypatch.setattr(judge, "_settings", lambda cases: settings(min(cases, 25)))
+    monkeypatch.setattr(drawing, "_settings", lambda cases: settings(min(cases, 25)))
     lesson = find_lesson(number)
     solution = load_module(lesson.folder / "solution.py")
     for exercise in lesson.exercises:

@@ -41,33 +41,32 @@ unless it is among the `recorded_cases`.
 
 from __future__ import annotations
 
-import os
 import random
+import sys
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, nullcontext, suppress
-from importlib import import_module
+from importlib.util import find_spec
 from itertools import product
-from typing import Any, NamedTuple, NoReturn
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
-import hypothesis
-from hypothesis import HealthCheck, Phase, Verbosity, configuration
-from hypothesis import strategies as st
-from hypothesis.errors import Flaky, HypothesisException, InvalidArgument
-from hypothesis.strategies import SearchStrategy
-
-from consensus_lab.grading.findings import NeverEnds, NotJudged, NotWritten, Refuted, overridden_by
+from consensus_lab.grading.findings import NeverEnds, NotWritten, Refuted, overridden_by
 from consensus_lab.grading.judged import tally
-from consensus_lab.grading.promises import HYPOTHESIS
 from consensus_lab.grading.promises.recorded_cases import Abandoned, NotRecorded, RecordedCase, recorded_cases
 from consensus_lab.grading.promises.trial import Broken, Picked, Trial, indices
 from consensus_lab.grading.reports import brief
 from consensus_lab.grading.runner import probes
-from consensus_lab.installation import command_to_install
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim.printing import Printed
+
+if TYPE_CHECKING:
+    from hypothesis.strategies import SearchStrategy
+
+# A damaged installation must keep the tests from starting. An error in the middle of one would be taken for a failure.
+if find_spec("hypothesis") is None:
+    raise ModuleNotFoundError("No module named 'hypothesis'")
 
 __all__ = ["Trial", "brief", "keeps", "keeps_in_each", "works_off"]
 
@@ -78,18 +77,6 @@ MOST_SHRINKS = 300
 
 The limit is a count and not a time, so that a busy machine reports the same case.
 """
-OTHER_HYPOTHESIS = (
-    "not judged: the grader cannot generate its cases with hypothesis {version}. Install the version that it needs: "
-    "{command}"
-)
-
-# `_without_local_constants` needs two internals of hypothesis. They are looked up before any submission is loaded,
-# because a submission could otherwise remove them to avoid being judged.
-try:
-    _providers: Any = import_module("hypothesis.internal.conjecture.providers")
-    _CONSTANTS: Any = (_providers._get_local_constants, _providers.Constants)
-except ImportError, AttributeError:
-    _CONSTANTS = None
 
 Requirement = Callable[..., object]
 """A function that takes a `Trial` and the values of a case, and raises an error if the student's rule fails."""
@@ -135,8 +122,7 @@ def keeps(
     search = _CaseSearch(kind, rule_name, promise, pools, shrinks)
     recording = [] if pools else recorded_cases(promise, seed, cases)
 
-    # Hypothesis raises Flaky if the rule fails on a case and later passes it, because it keeps something between calls.
-    with _without_local_constants(), suppress(_CaseFailed, _StopSearch, Flaky):
+    with suppress(_StopSearch):
         is_complete = bool(recording) and search.replay(recording)
         if not is_complete:
             _draw_cases(search, seed, cases)
@@ -169,6 +155,8 @@ def keeps_in_each(kind: type, promise: Requirement, /, **values: Iterable[Any]) 
 
 def _no_draw(pool: SearchStrategy[Any]) -> NoReturn:
     """Take the place of the draw function in a case that is played without hypothesis."""
+    from hypothesis.errors import InvalidArgument
+
     raise InvalidArgument("a promise for keeps_in_each must draw nothing")
 
 
@@ -181,7 +169,7 @@ def _play_case(requirement: Requirement, trial: Trial, arguments: dict[str, Any]
     with Printed(lambda: trial.clock() if trial.clock else 0) as printed:
         try:
             requirement(trial, **arguments)
-        except HypothesisException:
+        except _errors_of_hypothesis():
             raise  # this says nothing about the student's rule
         except (Exception, Broken, SystemExit, TimeLimit) as error:
             trial.printed = printed.text
@@ -194,24 +182,21 @@ def _play_case(requirement: Requirement, trial: Trial, arguments: dict[str, Any]
 # -- the search by hypothesis ------------------------------------------------------------------------------------------
 
 
-class _CaseFailed(Exception):
-    """Tells hypothesis that a case has failed. All failures look alike, so it may shrink from one reason to another."""
-
-
 class _StopSearch(BaseException):
     """Ends the search at once. Hypothesis lets it through, because it does not inherit from Exception."""
 
 
 def _draw_cases(search: _CaseSearch, seed: int, cases: int) -> None:
     """Let hypothesis draw cases for this search, and shrink the first one that fails."""
+    from consensus_lab.grading.promises.drawing import draw_cases  # Recorded cases don't wait for this slow import.
 
-    @hypothesis.seed(seed)
-    @_settings(cases)
-    @hypothesis.given(st.data())
-    def judge(data: st.DataObject) -> None:
-        search.judge(data)
+    draw_cases(search.judge, seed, cases)
 
-    judge()
+
+def _errors_of_hypothesis() -> tuple[type[Exception], ...]:
+    """The errors that hypothesis may have raised, for an `except` clause. There are none unless it is loaded."""
+    errors = sys.modules.get("hypothesis.errors")
+    return (errors.HypothesisException,) if errors else ()
 
 
 class _CaseSearch:
@@ -249,7 +234,7 @@ class _CaseSearch:
                     error = _play_case(self.requirement, trial, {})
             except Abandoned:
                 error = None
-            except NotRecorded, HypothesisException:
+            except (NotRecorded, *_errors_of_hypothesis()):
                 return False  # Hypothesis will draw this case, and it is then played from its beginning.
             self._replayed.append(ReplayedCase(recorded.counts, has_failed=error is not None))
             if error is not None:
@@ -259,14 +244,9 @@ class _CaseSearch:
                 return False
         return True
 
-    def judge(self, data: st.DataObject) -> None:
-        """Draw and play one case. Raises _CaseFailed to let hypothesis shrink it, or _StopSearch."""
-        # The inner object draws the same values as `data.draw`, but skips the slow notes for hypothesis's own reports.
-        # It is private to hypothesis, so another version may lack it.
-        draw = getattr(data, "conjecture_data", data).draw
-        has_failed = self._catch_up(draw) if self._replayed else self._play_drawn_case(draw)
-        if has_failed:
-            raise _CaseFailed  # It is raised only here, because hypothesis tells failures apart by their lines.
+    def judge(self, draw: Callable[[SearchStrategy[Any]], Any]) -> bool:
+        """Draw and play one case, and return whether it has failed. Raises _StopSearch if the search is over."""
+        return self._catch_up(draw) if self._replayed else self._play_drawn_case(draw)
 
     def _play_drawn_case(self, draw: Callable[[SearchStrategy[Any]], Any]) -> bool:
         """Play a case with the values that hypothesis draws, and return whether it has failed."""
@@ -324,7 +304,7 @@ class _CaseSearch:
         trial = Trial(self.student_class, self.rule, _no_draw, plan)
         try:
             error = _play_case(self.requirement, trial, {})
-        except HypothesisException:  # with other picks, the requirement may try to draw from a pool
+        except _errors_of_hypothesis():  # with other picks, the requirement may try to draw from a pool
             return None
         if error is None:
             return None
@@ -349,42 +329,6 @@ def _is_not_worth_shrinking(error: BaseException) -> bool:
     """Whether shrinking is pointless: the rule is not written yet, or every try could run into a limit again."""
     final_errors = (NotImplementedError, NotWritten, NeverEnds, TimeLimit, MemoryError)
     return isinstance(error, final_errors) or isinstance(error.__cause__, final_errors)
-
-
-def _settings(cases: int) -> hypothesis.settings:
-    """Return explicit settings for hypothesis, so that no profile and no environment variable can change a mark."""
-    return hypothesis.settings(
-        max_examples=cases,
-        database=None,
-        deadline=None,
-        derandomize=False,
-        phases=(Phase.generate, Phase.shrink),
-        print_blob=False,
-        report_multiple_bugs=False,
-        suppress_health_check=list(HealthCheck),
-        verbosity=Verbosity.quiet,
-    )
-
-
-@contextmanager
-def _without_local_constants() -> Iterator[None]:
-    """Keep hypothesis from reading constants out of the loaded modules, and from writing its folder.
-
-    It would mix the numbers and texts of every loaded file into its values, the student's file among them. Then a
-    harmless edit could change a mark. There is no setting for this, so its function is replaced during the search.
-    """
-    if _CONSTANTS is None:
-        command = command_to_install(f"hypothesis=={HYPOTHESIS}")
-        raise NotJudged(tr(OTHER_HYPOTHESIS, version=hypothesis.__version__, command=command))
-    get_local_constants, make_empty_constants = _CONSTANTS
-    previous_home = vars(configuration).get("__hypothesis_home_directory")
-    _providers._get_local_constants = make_empty_constants
-    configuration.set_hypothesis_home_dir(os.devnull)
-    try:
-        yield
-    finally:
-        _providers._get_local_constants = get_local_constants
-        configuration.set_hypothesis_home_dir(previous_home)
 
 
 # -- one long case -----------------------------------------------------------------------------------------------------

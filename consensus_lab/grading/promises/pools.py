@@ -10,16 +10,19 @@ parts, and needs none of the tables that hypothesis would compute for any text.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from itertools import product
 from typing import Any
 
 from hypothesis import strategies as st
 from hypothesis.strategies import SearchStrategy
 
-# The largest int and long of Java, in which ZooKeeper stores its numbers.
-INT_MAX = 2**31 - 1
-LONG_MAX = 2**63 - 1
+from consensus_lab.grading.promises.samples import HUGE as HUGE
+from consensus_lab.grading.promises.samples import INT_MAX as INT_MAX
+from consensus_lab.grading.promises.samples import LIKE_NOTHING as LIKE_NOTHING
+from consensus_lab.grading.promises.samples import LONG_MAX as LONG_MAX
+from consensus_lab.grading.promises.samples import NODES as NODES
+from consensus_lab.grading.promises.samples import mixtures as mixtures
 
 
 def _edge_numbers() -> tuple[int, ...]:
@@ -38,12 +41,6 @@ def _edge_numbers() -> tuple[int, ...]:
 
 
 EDGES = _edge_numbers()
-
-HUGE = (1_500, 2**16, 2**31, 2**32 - 1)
-"""Large counters for a zxid, which is an (epoch, counter) pair. They break a rule that packs it into too few bits."""
-
-LIKE_NOTHING = ("0", "None", " ", "\x00", " a", "a ")
-"""Texts that a rule may mistake for a missing value, or may trim."""
 
 _NAMES = ("a", "b", "app", "apple", "n9", "n10", "A", "a-b", "a.b", "a_1", "50%", "%s", "{x}", "a b", "é", "节点")
 WORDS = _NAMES + tuple(text for text in LIKE_NOTHING if text != "\x00")
@@ -98,18 +95,6 @@ def each(*pools: SearchStrategy[Any]) -> SearchStrategy[tuple[Any, ...]]:
     return st.tuples(*pools)
 
 
-def mixtures[T](members: Sequence[T], least: int = 1) -> list[tuple[T, ...]]:
-    """Every sequence of up to three of these, the shortest first.
-
-    The result is a plain list and no pool: `keeps_in_each` tries all of it. A length of three is enough to put the one
-    member that matters at the beginning, at the end, and between two others.
-    """
-    sequences: list[tuple[T, ...]] = []
-    for length in range(least, 4):
-        sequences += product(members, repeat=length)
-    return sequences
-
-
 def names(prefix: str) -> SearchStrategy[str]:
     """``n1``, ``n2``, ``n9``, ``n10``: names whose order as text is not the order of their numbers."""
     return one_of(f"{prefix}{number}" for number in (1, 2, 3, 9, 10, 11, 20, 100))
@@ -124,7 +109,6 @@ counts = numbers()
 ints = numbers(-INT_MAX - 1, INT_MAX)
 longs = numbers(-LONG_MAX - 1, LONG_MAX)
 
-NODES = (1, 2, 3, 4, 5, 6, 7, 10, 11)
 sizes = one_of(NODES)
 """Numbers of nodes, clients or servers. They include 1 and even numbers, at which majorities are often miscounted."""
 

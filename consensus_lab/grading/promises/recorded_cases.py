@@ -7,7 +7,7 @@ some count. A recording lists those counts, together with the indices that hypot
 
 A recording is followed only while the requirement asks for exactly the recorded counts. At the first difference,
 hypothesis takes over (see `judge._CaseSearch`). So a recording that is missing or out of date costs time, but never
-changes a case.
+changes a case. It holds the cases of the pinned version, whichever version is installed.
 
 The recording of the requirement NAME is the file `cases/NAME.txt` beside its module. It has a heading, and then one
 line for each case. There, ``2/5`` means that index 2 was drawn from 5 options, and ``-/5`` that hypothesis abandoned
@@ -21,7 +21,7 @@ from pathlib import Path
 from types import FunctionType
 from typing import NoReturn
 
-import hypothesis
+from consensus_lab.grading.promises import HYPOTHESIS
 
 ABANDONED = "-"
 END = "end"
@@ -71,7 +71,7 @@ def file_of(requirement: FunctionType) -> Path:
 
 def heading(seed: int, cases: int) -> str:
     """The first line of a recording, which names the settings for which it holds."""
-    return f"{cases} cases from the seed {seed}, as hypothesis {hypothesis.__version__} draws them"
+    return f"{cases} cases from the seed {seed}, as hypothesis {HYPOTHESIS} draws them"
 
 
 def recorded_cases(requirement: Callable[..., object], seed: int, cases: int) -> list[RecordedCase]:

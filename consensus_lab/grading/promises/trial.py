@@ -10,8 +10,6 @@ from itertools import groupby
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
-from hypothesis.strategies import SearchStrategy, sampled_from
-
 from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.grading.failure import Failure, SavedRun
@@ -39,6 +37,8 @@ from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
 
 if TYPE_CHECKING:
+    from hypothesis.strategies import SearchStrategy
+
     from consensus_lab.grading.promises.single_node import SingleNode
 
 
@@ -354,6 +354,8 @@ class Trial:
 @cache
 def indices(count: int) -> SearchStrategy[int]:
     """The pool from which a pick among `count` options is drawn."""
+    from hypothesis.strategies import sampled_from  # Recorded cases don't wait for this slow import.
+
     return sampled_from(range(count))
 
 

@@ -27,6 +27,7 @@ from consensus_lab.scenarios.user_modules import CurrentSource
 
 INSTALLED = ("cloudpickle", "consensus_lab", "hypothesis", "kazoo", "sortedcontainers")
 """Our package and the libraries of the grader. The last one is there for hypothesis."""
+PROMISES = "consensus_lab.grading.promises"
 
 
 class CachingLoader(SourceFileLoader):
@@ -74,11 +75,13 @@ def import_for(tests: Path) -> None:
 
 
 def finish_imports() -> None:
-    """Carry out every import that one of our modules has put off with `__lazy_modules__`.
+    """Carry out every import that one of our modules has put off with `__lazy_modules__`, and that of hypothesis.
 
     A process that forks would otherwise repeat these imports in each copy. And strict grading can notice that a
     submission has replaced a function only if the function was there first.
     """
+    if f"{PROMISES}.judge" in sys.modules:
+        import_module(f"{PROMISES}.drawing")
     finished: set[str] = set()
     while names := {name for name in sys.modules if name.startswith("consensus_lab.")} - finished:
         for name in sorted(names):

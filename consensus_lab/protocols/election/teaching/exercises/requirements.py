@@ -19,7 +19,7 @@ from consensus_lab.grading.pictures.values import (
     text_of_value,
     usual_fields,
 )
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.single_node import (
     Short,
     SingleNode,
@@ -254,8 +254,8 @@ def _edge_cases() -> Iterator[tuple[Vote, Vote]]:
     """
     yield Vote(1, Zxid(1, 1), 2), Vote(2, Zxid(1, 1), 1)
     yield Vote(2, Zxid(1, 2), 2), Vote(2, Zxid(2, 1), 1)
-    for huge in pools.HUGE:
-        epoch = min(huge, pools.INT_MAX - 1)
+    for huge in samples.HUGE:
+        epoch = min(huge, samples.INT_MAX - 1)
         yield Vote(2, Zxid(1, huge), 10), Vote(2, Zxid(2, 1), 1)
         yield Vote(epoch, Zxid(epoch, huge), 10), Vote(epoch + 1, Zxid(0, 0), 1)
         yield Vote(epoch, Zxid(epoch, huge - 1), 10), Vote(epoch, Zxid(epoch, huge), 1)

@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import (
     Short,
@@ -154,7 +154,7 @@ def _draw_proposals(trial: Trial, earlier: list[m.Ballot]) -> list[list[m.Accept
     return proposals_by_slot
 
 
-VOTES = pools.mixtures(
+VOTES = samples.mixtures(
     (
         m.Accept(OLD, slot=1, command=RED, committed=0),
         m.Accept(NEW, slot=1, command=BLUE, committed=0),
@@ -325,7 +325,7 @@ class _Leaders:
         return states
 
 
-SLOTS = pools.mixtures(("vote", "old vote", "nothing", "decision"))
+SLOTS = samples.mixtures(("vote", "old vote", "nothing", "decision"))
 """Every way to fill up to three slots of a replica, for `learns_from`."""
 
 

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 import consensus_lab.protocols.paxos.teaching.words.reports  # noqa: F401
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.single_node import (
     Short,
     SingleNode,
@@ -33,7 +33,7 @@ from consensus_lab.protocols.paxos import messages as m
 PROPOSERS = ("p1", "p2", "p3")
 NUMBERS = (1, 2, 3, 9, 10, 11, 257)
 """Numbers of ballots. As texts, 9 and 10 would be in the wrong order."""
-VALUES = ("red", "blue", "", 0, "green", *pools.LIKE_NOTHING)
+VALUES = ("red", "blue", "", 0, "green", *samples.LIKE_NOTHING)
 """Values to propose. A careless rule takes some of them for no value at all."""
 OWN_VALUES = ("green", *(value for value in VALUES if value != "green"))
 """The same for the client, whose value differs from every vote in the simplest case."""
@@ -339,7 +339,7 @@ REPORTS = (
     m.Accept(RISING[1], "blue"),
     m.Accept(RISING[2], ""),
 )
-VOTES = pools.mixtures(REPORTS)
+VOTES = samples.mixtures(REPORTS)
 """Every sequence of up to three of these reports, for `proposes_after`."""
 
 

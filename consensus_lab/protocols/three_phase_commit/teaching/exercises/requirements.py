@@ -10,7 +10,7 @@ from collections.abc import Callable
 from functools import partial
 
 from consensus_lab.grading.pictures.values import facts_of_case
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.single_node import (
     SingleNode,
     pick,
@@ -190,7 +190,7 @@ def _participant_after_its_vote(
     With a `fixed_size`, there are that many participants, and the transaction and the
     coordinator have their usual names. With 0, the number and both names are random.
     """
-    size = fixed_size or pick(trial, pools.NODES)
+    size = fixed_size or pick(trial, samples.NODES)
     whole_cast = cast(size, variant=variant, participant=trial.kind)
     participants = whole_cast.addresses[1:]  # the coordinator comes first
     tx = TRANSACTIONS[0] if fixed_size else pick(trial, TRANSACTIONS)
@@ -276,7 +276,7 @@ _STATE_POOLS: tuple[tuple[m.State, ...], ...] = (
 So either all peers are uncertain, or about two thirds of them are, or none is.
 """
 
-REPORTS = pools.mixtures((m.State.READY, m.State.PRECOMMIT), least=0)
+REPORTS = samples.mixtures((m.State.READY, m.State.PRECOMMIT), least=0)
 """Every sequence of up to three reported states, for `terminates_after`."""
 
 

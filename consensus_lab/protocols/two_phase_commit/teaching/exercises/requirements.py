@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 
 from consensus_lab.grading.pictures.values import facts_of_case
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.single_node import (
     Short,
     SingleNode,
@@ -150,7 +150,7 @@ def start_coordinator(
 
     `make_cast` is the function `cast` of two-phase or of three-phase commit.
     """
-    participant_count = pick(trial, pools.NODES)
+    participant_count = pick(trial, samples.NODES)
     whole_cast = make_cast(participant_count, coordinator=trial.kind)
     node = SingleNode(trial, whole_cast, COORDINATOR)
     tx = pick(trial, TRANSACTIONS)
@@ -319,7 +319,7 @@ def _start_participant(trial: Trial) -> tuple[SingleNode, str, str]:
     Some of the values, such as "" and "0", catch a rule that takes them for no value.
     """
     tx = pick(trial, TRANSACTIONS)
-    value = pick(trial, ("old", "T0", "", *pools.LIKE_NOTHING))
+    value = pick(trial, ("old", "T0", "", *samples.LIKE_NOTHING))
     trial.given("with self.value = {value} at the start", value=Short(value))
     me = pick(trial, ("p1", "p2"))
     coordinator = pick(trial, COORDINATORS)
@@ -422,7 +422,7 @@ def keeps_asking(trial: Trial) -> None:
 def aborts_for_good(trial: Trial) -> None:
     """If a peer asks before it has voted, a participant aborts and never votes yes."""
     tx = pick(trial, TRANSACTIONS)
-    peer_count = pick(trial, pools.NODES)
+    peer_count = pick(trial, samples.NODES)
     whole_cast = cast(peer_count + 1, variant="cooperative", participant=trial.kind)
     _coordinator, *participants = whole_cast.addresses
     me, asker, *_ = shuffled(trial, participants)

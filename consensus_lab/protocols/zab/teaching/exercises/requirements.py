@@ -15,7 +15,7 @@ from contextlib import suppress
 from typing import Any
 
 import consensus_lab.protocols.zab.teaching.exercises.reports  # noqa: F401
-from consensus_lab.grading.promises import due, pools
+from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import (
     Short,
@@ -154,7 +154,7 @@ def chooses_the_next_epoch(trial: Trial) -> None:
     chooses_the_epoch_after(trial, reported_epochs, size)
 
 
-REPORTS = pools.mixtures((0, 1, 3))
+REPORTS = samples.mixtures((0, 1, 3))
 """Every sequence of up to three of these epochs, for `chooses_the_epoch_after`."""
 
 
@@ -815,7 +815,7 @@ def _pick_truncation_point(trial: Trial, snapshot: Zxid, log: Sequence[Zxid]) ->
     if snapshot.epoch > 0:
         before_snapshot.append(Zxid(snapshot.epoch, snapshot.counter - 1))
         # These are earlier, too, although their counters are higher.
-        for counter in (snapshot.counter + 1, pools.HUGE[0], pools.HUGE[-1]):
+        for counter in (snapshot.counter + 1, samples.HUGE[0], samples.HUGE[-1]):
             before_snapshot.append(Zxid(snapshot.epoch - 1, counter))
     start = log[:2]
     middle = log[2:-2:3]  # every third zxid
