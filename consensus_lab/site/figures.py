@@ -6,6 +6,8 @@ A story is a scripted run of a protocol. The player shows it round by round, wit
 
 from __future__ import annotations
 
+import base64
+import gzip
 import json
 import re
 from collections.abc import Callable, Sequence
@@ -40,6 +42,22 @@ END_OF_TEXT = re.compile(r"</text>(?!<text|$)")
 """The end of a text that is followed in its line by something other than a text."""
 QUOTE_AFTER_TAG = re.compile(r'>[^<"]*"')
 """A double quote that belongs to a text, and not to an attribute."""
+UNPACKING = """async packed => {
+const bytes = new Uint8Array(packed.length);
+for (let at = 0; at < packed.length; at++) bytes[at] = packed.charCodeAt(at);
+const { writable, readable } = new DecompressionStream("gzip");
+const writer = writable.getWriter(), reader = readable.getReader(), decoder = new TextDecoder();
+writer.write(bytes);
+writer.close();
+let json = "";
+for (let chunk; (chunk = (await reader.read()).value); ) json += decoder.decode(chunk, { stream: true });
+return JSON.parse(json);
+}"""
+"""A function in JavaScript that takes compressed JSON, with one character for each byte, and promises its data.
+
+Each script has its own copy, so it needs nothing from a page that has been open since an earlier build. A `Response`
+could read the stream in one line, but it would wait for the page's other tasks, and so open the figure later.
+"""
 RECENT_RUNS = 512
 """This keeps the runs of all stories, in about 50 MB. State diagrams and lectures need the same runs as the figures."""
 RECENT_STORIES = 32
@@ -264,7 +282,7 @@ def legend_script() -> str:
     for name, meaning in meanings().items():
         sample = f'<svg class="board" viewBox="-2 -2 34 20" aria-hidden="true">{sample_of(name).svg}</svg>'
         entries.append((sample, meaning))
-    return _script("legend", {"marks": entries})
+    return data_script("legend", {"marks": entries})
 
 
 def with_stop(title: str) -> str:
@@ -377,7 +395,8 @@ def figure_files(name: str, *options: str) -> dict[str, str]:
     if language() == "en":
         # The steps are the same in all languages, so only the English site has these files.
         # A figure shows an empty dict as {}, and not as the "dict()" of a trace.
-        files[f"{stem}.js"] = _script(name, story(name)).replace(EMPTY_MAPPING, "{}")
+        steps = _compact_json(story(name)).replace(EMPTY_MAPPING, "{}")
+        files[f"{stem}.js"] = _packed_script(name, steps)
         files[f"{stem}.txt"] = performed(name).text()
     return files
 
@@ -396,13 +415,26 @@ def _round_of(deck: Deck, step_count: int) -> int:
 
 def rounds_script(name: str, deck: dict[str, Any]) -> str:
     """Return an exported deck as the script that the page's `fetchRounds` loads."""
-    return _script(f"{name} rounds", _with_shared_lines(deck))
+    return data_script(f"{name} rounds", _with_shared_lines(deck))
 
 
-def _script(name: str, data: dict[str, Any]) -> str:
+def data_script(name: str, data: object) -> str:
     """Wrap data in a script, because a page that was opened as a local file is not allowed to load JSON."""
-    compact_json = json.dumps(data, separators=(",", ":"))
-    return f"ConsensusLab.receive({json.dumps(name)},{compact_json});\n"
+    return _packed_script(name, _compact_json(data))
+
+
+def _compact_json(data: object) -> str:
+    return json.dumps(data, separators=(",", ":"))
+
+
+def _packed_script(name: str, json_text: str) -> str:
+    """Return a script that unpacks its own data. It has an eighth of the size, even on a host that compresses nothing.
+
+    The header has no time in it, so a figure that has not changed keeps its checksum, and no offline copy fetches it.
+    """
+    packed = gzip.compress(json_text.encode(), compresslevel=6, mtime=0)  # Level 9 is 4% smaller and much slower.
+    in_base64 = base64.b64encode(packed).decode()
+    return f'ConsensusLab.receive({json.dumps(name)},({UNPACKING})(atob("{in_base64}")));\n'
 
 
 def _with_shared_lines(deck: dict[str, Any]) -> dict[str, Any]:

@@ -1,7 +1,6 @@
 """No figure of the Chinese site has an English sentence: no story, and no turn or run of a step."""
 
 import html
-import json
 import re
 from collections.abc import Iterator
 
@@ -11,6 +10,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.figures import FOLDER, figure_files, file_stem
 from tests.language.sentences.untranslated import english_phrases
+from tests.site.packed_scripts import data_in
 
 pytestmark = pytest.mark.long
 
@@ -27,9 +27,7 @@ def texts_in(exported: object) -> Iterator[str]:
 
 
 def english_in(script: str) -> set[str]:
-    arguments = script.strip().removeprefix("ConsensusLab.receive(").removesuffix(");")
-    _, deck = json.loads(f"[{arguments}]")
-    without_tags = re.sub("<[^>]*>", "\n", "\n".join(texts_in(deck)))
+    without_tags = re.sub("<[^>]*>", "\n", "\n".join(texts_in(data_in(script))))
     return english_phrases(html.unescape(without_tags))
 
 

@@ -5,6 +5,7 @@ import json
 import re
 import subprocess
 import sys
+from unittest.mock import patch
 from xml.etree import ElementTree
 
 import pytest
@@ -21,11 +22,12 @@ from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import Abo
 from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.excerpts import excerpt
-from consensus_lab.site.figures import figure, figure_files, file_stem, performed, scenario_list
+from consensus_lab.site.figures import data_script, figure, figure_files, file_stem, performed, scenario_list
 from consensus_lab.site.pages import expand
 from consensus_lab.site.reference import command_list
 from consensus_lab.site.statechart import arrange, behaviour, class_named, statechart, transition_table, unreached
 from consensus_lab.site.tables import invariant_list
+from tests.site.packed_scripts import data_in
 
 pytestmark = pytest.mark.long
 
@@ -35,7 +37,17 @@ NAME = "two-phase-commit"
 def story(name: str) -> dict:
     """What the player of this scenario receives."""
     script = figure_files(name)[f"figures/{file_stem(name)}.js"]
-    return json.loads(script.removeprefix(f'ConsensusLab.receive("{name}",').removesuffix(");\n"))
+    return data_in(script)
+
+
+def test_a_packed_script_is_the_same_at_any_time():
+    """Otherwise each build would make all offline copies download all figures again."""
+    scripts = set()
+    for now in (1_000, 2_000):
+        with patch("time.time", return_value=now):
+            scripts.add(data_script("votes", {"rounds": ["多数派"]}))
+    [script] = scripts
+    assert data_in(script) == {"rounds": ["多数派"]}
 
 
 def test_stories_of_one_name_get_different_ids_and_the_first_keeps_the_short_one():

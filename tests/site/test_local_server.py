@@ -14,6 +14,7 @@ from consensus_lab.site.sources import BuildFailed
 from tests.site.cache.checkout import PAGE_NAME, PING, Checkout
 from tests.site.conftest import drain, look
 from tests.site.local_server import fetch, request, running
+from tests.site.packed_scripts import data_in
 from tests.site.player import Player
 from tests.site.waiting import until
 
@@ -101,7 +102,7 @@ def test_a_page_comes_before_its_figures_and_follows_each_edit(browser, checkout
 
     checkout.edit(STORY, "title: ", "title: Changed: ")
     until(lambda: "Changed: " in shown(browser))
-    assert "Changed: " in fetch(f"{local}figures/ping.refused.js")
+    assert "Changed: " in data_in(fetch(f"{local}figures/ping.refused.js"))["title"]
 
     checkout.edit(STORY, "submit caller", "submit nobody")
     until(lambda: "nobody" in browser.find_element(By.CSS_SELECTOR, ".figure-failed").get_property("textContent"))

@@ -1,5 +1,5 @@
 // Fetches the stories of figures, each from a script of its own, because a page that was opened as a file may load
-// scripts and nothing else. The script calls ConsensusLab.receive with the story.
+// scripts and nothing else. The script calls ConsensusLab.receive with the story, or with a promise of it.
 (function (lab) {
   "use strict";
 
@@ -19,11 +19,18 @@
     return asked.get(name).promise;
   }
 
-  // In the file of a story's rounds, a picture is a list of the numbers of its lines.
+  // In the file of a story's rounds, a picture is a list of the numbers of its lines. It is joined only when it is needed,
+  // because a figure opens with one picture, and has four for each round.
   async function fetchRounds(name, file) {
     const { lines, ...deck } = await fetchStory(`${name} rounds`, file);
-    const whole = (numbers) => numbers.map((number) => lines[number]).join("\n");
-    return { ...deck, rounds: deck.rounds.map((round) => withPictures({ narrow: round.wide, ...round }, whole)) };
+    const whole = (numbers) => numbers?.map((number) => lines[number]).join("\n");
+    const joining = ({ wide, narrow, details, ...rest }) => ({
+      ...rest,
+      get wide() { return whole(wide); },
+      get narrow() { return whole(narrow); },
+      details: details && joining(details),
+    });
+    return { ...deck, rounds: deck.rounds.map((round) => joining({ narrow: round.wide, ...round })) };
   }
 
   // A round in which `changed` is applied to each picture that it has, including those with details.

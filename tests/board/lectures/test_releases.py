@@ -1,6 +1,5 @@
 """A lecture plays the stories of the release that it was written for."""
 
-import json
 import subprocess
 from pathlib import Path
 
@@ -22,6 +21,7 @@ from consensus_lab.site.lectures import lecture_page
 from consensus_lab.tui.board.lecture import Talk
 from consensus_lab.tui.opening import load_again
 from tests.project.released.history import releases_since
+from tests.site.packed_scripts import data_in
 
 ROOT = Path(__file__).parents[3]
 FORMAT_1 = "consensus-lab lecture 1\n"
@@ -131,7 +131,7 @@ def test_run_numbers_the_rounds_of_an_old_story():
 def test_a_teachers_site_has_the_old_rounds_and_branches_off_from_the_old_story():
     lecture = written(FORMAT_1, "story voting/one-acceptor", "free three-phase-commit")
     script = lecture_page(lecture).files["figures/lecture-own-a.js"]
-    _, story, board = json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n"))
+    _, story, board = data_in(script)
     assert len(story["runs"][0]["deck"]["rounds"]) == len(story["runs"][0]["places"]) == 8
     for slide in (story, board):
         assert slide["runs"][0]["start"]["edition"] == {"story_release": "0.4.0"}

@@ -21,6 +21,7 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.what_if import MENUS
 from consensus_lab.tui.opening import of_performance, open_session
 from tests.board.lectures.test_talks import captions_of, press
+from tests.site.packed_scripts import data_in
 from tests.tui.board.test_board_screen import SMALL
 from tests.tui.screens import on_screen, running
 
@@ -176,7 +177,7 @@ def test_an_older_lecture_and_its_copy_keep_their_keys_as_notes(number, release,
 def slides_and_notes(file):
     page = lecture_page(file)
     (script,) = page.files.values()
-    return json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n")), page.text
+    return data_in(script), page.text
 
 
 def test_the_slides_have_each_possible_what_if_without_its_answer(tmp_path, capsys):

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import re
 from typing import Any
 
@@ -22,6 +21,7 @@ from consensus_lab.site.lectures import lecture_page, slides_file_of
 from tests.site.browser.asking import END, START, ask, choices, offered, opened, run_of, searched, source
 from tests.site.chosen_stories import FAMILIES, OF_EACH_FAMILY, OF_EACH_SUBJECT
 from tests.site.menu import stories_in
+from tests.site.packed_scripts import data_in
 
 COMMITS = "two-phase-commit/commits"
 FIGURES = stories_in(SOURCES / "pages")
@@ -252,7 +252,7 @@ def test_a_prepared_what_if_goes_on_live_from_the_round_that_its_slide_shows(nam
 
 def slides_of_lecture(name: str) -> Any:
     script = lecture_page(name).files[slides_file_of(name)]
-    return json.loads(script.removeprefix('ConsensusLab.receive("lecture",').removesuffix(");\n"))
+    return data_in(script)
 
 
 def test_a_new_proposer_ends_the_story_and_a_caption_says_so_also_in_its_link() -> None:

@@ -9,6 +9,7 @@ from consensus_lab.grading.lessons import find_lesson, lesson_in, lessons
 from consensus_lab.grading.projects.bank import known_bugs
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.workbook import start
+from consensus_lab.site.figures import data_script
 from tests.cli.test_commands import invoke
 from tests.shipped_lessons import copy_lesson
 from tests.site.grader.both_places import compare, marks_in, on_command_line, solved
@@ -357,10 +358,13 @@ def test_a_new_build_with_a_teachers_lesson_replaces_the_snapshot(tab, tmp_path)
     assert tab.visit(own.name).grade(SOLVED, **FIRST)["exercises"]["SendingCaller"]["passed"]
 
 
-def test_firefox_grades_in_chinese_and_downloads_nothing_huge(bare):
+def test_firefox_grades_in_chinese_downloads_nothing_huge_and_unpacks_a_figure(bare):
     with tab_on(bare, "firefox") as firefox:
         verdict = firefox.visit(PING.name, "zh").grade(sending("while True: pass"), briefly=True)
         assert sum(size for _, size in firefox.sent) < 15_500_000
+        captions = ["多数派"] * 20_000  # These arrive in several chunks.
+        unpacking = "return new Promise((done) => { ConsensusLab.receive = (_, data) => done(data); eval(script); })"
+        assert firefox.run(unpacking, script=data_script("captions", captions)) == captions
     assert [name for name, each in verdict["exercises"].items() if not each["passed"]] == ["SendingCaller"]
     assert "循环" in verdict["failures"][0]["sentence"]
     assert verdict["failures"][0]["line"] == LINE

@@ -23,6 +23,7 @@ from consensus_lab.site.publishing.renderer import renderer_for
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.escaping import without_html
 from tests.site.conftest import Quiet
+from tests.site.packed_scripts import with_data_unpacked
 from tests.site.steps.learner import Place, StepOnPage
 from tests.site.workbench.student import Student
 from tests.site.workbench.test_doing_a_lesson import command
@@ -54,7 +55,7 @@ def test_a_withheld_solution_is_neither_shown_nor_shipped(folder, tmp_path):
     published = files_of(folder, published=(folder.name,))
     assert "figures/step.01_ballots.one-vote.rule.js" in published
     assert "vote_for" in published["work/01_ballots.solutions.js"]
-    assert not [path for path, text in published.items() if str(tmp_path) in text]
+    assert not [path for path, text in published.items() if bytes(tmp_path) in with_data_unpacked(text.encode())]
 
     files = files_of(folder)
     (folder / "solution.py").unlink()

@@ -24,6 +24,7 @@ from consensus_lab.site.workbench.own_solutions import (
 )
 from tests.shipped_lessons import copy_lesson
 from tests.site.cache.checkout import Checkout
+from tests.site.packed_scripts import with_data_unpacked
 from tests.site.workbench.test_doing_a_lesson import command
 
 EXTRA_EXERCISE = '''
@@ -64,13 +65,13 @@ def replace(file: Path, old: str, new: str) -> None:
 
 
 def files_with(marker: str, site: Path) -> set[str]:
-    """Search all bytes of a site, also inside its archives."""
+    """Search all bytes of a site, also inside its archives and its packed scripts."""
     found = set()
     for file in filter(Path.is_file, site.rglob("*")):
         data = file.read_bytes()
         if data.startswith(b"\x1f\x8b"):
             data = gzip.decompress(data)
-        if marker.encode() in data:
+        if marker.encode() in with_data_unpacked(data):
             found.add(file.relative_to(site).as_posix())
     return found
 
