@@ -32,6 +32,7 @@ from consensus_lab.site.laboratory import add_laboratory
 from consensus_lab.site.publishing.contents import ANYWHERE, Addresses, Contents
 from consensus_lab.site.publishing.offline import list_files
 from consensus_lab.site.publishing.output_folder import refuse_unfit, replace_build
+from consensus_lab.site.search import without_escapes
 from consensus_lab.site.sources import REPOSITORY, SOURCES, BuildFailed
 from consensus_lab.site.workbench.editor import add_editor
 from consensus_lab.site.workbench.own_solutions import notes_on_solutions
@@ -185,6 +186,7 @@ def generate(program: str, *arguments: str) -> None:
 def finish(built: Path, contents: Contents, say: Callable[[str], object], *, book: bool = False) -> list[str]:
     """Add Python, the editor, the fonts and the list for offline copies. Return a sentence for each missing part."""
     unindent_menus(built)
+    _shorten_search_indexes(built)
     if not contents.addresses.site:
         _correct_pages_for_wrong_addresses(built)
     say("Adding Python for the browser")
@@ -205,6 +207,14 @@ def unindent_menus(site: Path) -> None:
         before, article, rest = page.read_bytes().partition(b"<article")
         if article:  # The text itself stays as it is, because white space matters in its listings.
             page.write_bytes(re.sub(rb"\n\s+", b"\n", before) + article + rest)
+
+
+def _shorten_search_indexes(site: Path) -> None:
+    """Each language has its index twice: as JSON, and at the end of a script for pages that were opened as files."""
+    pattern = "search/search_index.js*"
+    for file in (*site.glob(pattern), *site.glob(f"*/{pattern}")):
+        before, brace, rest = file.read_text("utf-8").partition("{")
+        file.write_text(before + without_escapes(brace + rest), "utf-8")
 
 
 def _correct_pages_for_wrong_addresses(site: Path) -> None:

@@ -6,6 +6,7 @@ manual explains. They reach the search index as the tags of that page, together 
 
 from __future__ import annotations
 
+import json
 import warnings
 from functools import lru_cache
 from pathlib import Path
@@ -56,3 +57,8 @@ def search_settings(language: str, dictionary: Path, sources: Path = SOURCES) ->
         chinese_words.update(word for term in terms for word in term.split() if not word.isascii())
     dictionary.write_text("\n".join(sorted(chinese_words)), encoding="utf-8")
     return {"jieba_dict_user": str(dictionary), "separator": SEPARATOR, "pipeline": ["stopWordFilter"]}
+
+
+def without_escapes(index: str) -> str:
+    """Return the JSON of the theme's index with its characters as they are. An escape doubles a Chinese one's size."""
+    return json.dumps(json.loads(index), ensure_ascii=False, separators=(",", ":"))

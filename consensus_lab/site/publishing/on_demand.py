@@ -22,6 +22,7 @@ from consensus_lab.site.figures import anchor
 from consensus_lab.site.pages import story_in
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.publishing.renderer import Renderer, renderer_for, warnings_of_mkdocs
+from consensus_lab.site.search import without_escapes
 
 SEARCH_INDEX = "search/search_index.json"
 MAY_FOLLOW_LATER = ("trace", "step", "widget", "states", "transitions", "costs", "contrast", "scenarios")
@@ -190,7 +191,7 @@ def search_index(contents: Contents, inputs: Inputs, language: str) -> str:
                 markdown = edition.markdown(page, lambda part: Made() if part in left_out else parts.get(part))
                 renderer.html_of(page, markdown, for_search=True)
         renderer.config.plugins.on_post_build(config=renderer.config)
-        index = (site_dir / SEARCH_INDEX).read_text(encoding="utf-8")
+        index = without_escapes((site_dir / SEARCH_INDEX).read_text(encoding="utf-8"))
     if not left_out and read_inputs(contents) == inputs:  # Unlike a figure, the index depends on the pages, too.
         store_if_current(contents, parts, {index_part: Made(index)})
     return index
