@@ -57,8 +57,7 @@ def test_mkdocs_serve_gives_the_same_pages_and_files(site, tmp_path, extent):
         until(lambda: "arriving" not in fetch(f"{address}laboratory/manifest.json"))
         until(lambda: request(f"{address}fonts/source-sans-3-licence.txt")[0] == 200)
         until(lambda: fetch(f"{address}laboratory/editor.js"))
-        # Only a page that was opened as a file loads the search index as a script.
-        names = [name for name in listed(site) if not name.endswith("search_index.js")]
+        names = list(listed(site))
         chosen = names if extent == "all" else OF_EACH_KIND
         assert set(chosen) <= set(names)
         for name in chosen:

@@ -39,7 +39,7 @@ def _is_up_to_date(folder: Path, fingerprint: str) -> bool:
     with suppress(OSError, ValueError, KeyError, TypeError):
         last_fingerprint = (folder / FINGERPRINT).read_text(encoding="utf-8")
         listed_files = json.loads((folder / LIST).read_bytes())["files"]
-        # Each file is listed with its checksum and its size. An archive has a second checksum after them.
+        # Each file's entry begins with its checksum and its size.
         sizes = {name: size for name, (_, size, *_) in listed_files.items()}
         is_whole = all((folder / name).stat().st_size == size for name, size in sizes.items())
         # Python may be available now if its download has failed. So is the full editor, if Node.js has come since.

@@ -14,10 +14,12 @@ from consensus_lab.site.fetching.archives import checksum
 LIST = "offline.json"
 FORMAT = 1
 """An older build's script reads this list when it updates itself, so a new format would need a file of its own."""
-NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf", LIST)
-"""The files that the offline copy leaves out. No page loads them, and hosts may hide, convert or refuse them."""
+NOT_FOR_READERS = (".*", "*.map", "*.md", "sitemap.xml*", "404.html", "book.pdf", "search_index.js", LIST)
+"""The files that the offline copy leaves out. No page from a host loads them, and hosts may hide or convert some."""
 ICON = "assets/favicon.svg"
 """A translation has its own copy of this file, but its pages use the English one."""
+WORTH_PACKING = 0.9
+"""The copy keeps a file packed if that leaves less than this share of its size. Archives and fonts stay as they are."""
 
 
 def list_files(site: Path) -> None:
@@ -40,11 +42,14 @@ def _files_by_language(files: Collection[str]) -> dict[str, list[str]]:
     return {ENGLISH: english, CHINESE: chinese}
 
 
-def _entry(path: Path) -> list[str | int]:
-    """Return the checksum and the size of a file."""
+def _entry(path: Path) -> list[str | int | None]:
+    """Return a file's checksum and size. An archive has a second checksum, and a file to be packed a second size."""
     data = path.read_bytes()
-    entry: list[str | int] = [checksum([data]), len(data)]
+    entry: list[str | int | None] = [checksum([data]), len(data)]
     if path.suffix == ".tgz":
         # From some hosts a browser gets an archive already decompressed, so add the checksum of that form.
-        entry.append(checksum([gzip.decompress(data)]))
+        return [*entry, checksum([gzip.decompress(data)])]
+    packed_size = len(gzip.compress(data, compresslevel=6))  # Browsers pack at this level.
+    if packed_size < WORTH_PACKING * len(data):
+        return [*entry, None, packed_size]
     return entry

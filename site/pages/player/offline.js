@@ -71,14 +71,15 @@
     if (!isAsking) await showState(problem);
   }
 
-  // Nothing is downloaded before the reader has seen the size.
+  // Nothing is downloaded before the reader has seen the sizes.
   async function offer() {
     const building = lab.tr("Your computer is building the whole site first, which takes a few minutes. You will then see the size.");
     show("measuring", lab.isBuiltOnDemand ? building : lab.tr("One moment …"), lab.tr("Keep offline"), null);
     try {
       if (!navigator.serviceWorker) throw new DOMException("", "NotSupportedError");
-      const size = Math.ceil(await copy.size() / 1e6);
-      show("offered", lab.tr("This saves the whole course in this language."), lab.tr("Download {size} MB", { size }), begin);
+      const bytes = await copy.sizes(), size = Math.ceil(bytes.downloaded / 1e6), stored = Math.ceil(bytes.stored / 1e6);
+      const sentence = lab.tr("This saves the whole course in this language. The download is at most {size} MB, and your offline copy will take about {stored} MB.", { size, stored });
+      show("offered", sentence, lab.tr("Download {size} MB", { size }), begin);
     } catch (error) {
       await showState(error.name === "TypeError" ? lab.tr("The site cannot be reached. Check the connection, and try again.") : reason(error));
     }
