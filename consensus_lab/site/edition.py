@@ -237,13 +237,11 @@ class Edition:
             if self.language != ENGLISH and shared_folder.is_dir():
                 shutil.copytree(shared_folder, folder / name)
 
-        written: set[Part] = set()
         for page in self.pages:
             _write_files(folder, {f"{page}.md": self.markdown(page, get)}.items())
-            for part in self.parts_of(page):
-                if part.product is not Product.TEXT and part not in written:
-                    _write_files(folder, get(part).files.items())
-                    written.add(part)
+        for part in self.parts:
+            if part.product is not Product.TEXT:
+                _write_files(folder, get(part).files.items())
         _write_files(folder, [(path, make()) for path, make in self.generated_files(get).items()])
         for page, lesson in self._lessons.items():
             if not self._is_left_out(page):
