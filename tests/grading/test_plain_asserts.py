@@ -7,6 +7,7 @@ import pytest
 
 from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.grading import lessons as lessons_module
+from consensus_lab.grading.authoring import package_files  # noqa: F401 - It copies HOMES, too.
 from consensus_lab.grading.authoring.lesson_check import as_shipped, with_solution
 from consensus_lab.grading.grade import grade_text
 from consensus_lab.grading.lessons import Lesson, find_lesson
