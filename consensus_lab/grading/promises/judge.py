@@ -234,8 +234,10 @@ class _CaseSearch:
                     error = _play_case(self.requirement, trial, {})
             except Abandoned:
                 error = None
-            except (NotRecorded, *_errors_of_hypothesis()):
+            except NotRecorded:
                 return False  # Hypothesis will draw this case, and it is then played from its beginning.
+            except _errors_of_hypothesis():
+                return False
             self._replayed.append(ReplayedCase(recorded.counts, has_failed=error is not None))
             if error is not None:
                 self._keep_failure(FailedCase(trial, error))
