@@ -37,7 +37,7 @@ def read_small_file(path: Path) -> bytes:
 def read_at_most(path: Path, size: int) -> bytes:
     """The start of a file. One `read(size)` would ask the system for that much memory, however short the file is."""
     data = bytearray()
-    with path.open("rb") as file:
+    with path.open("rb", buffering=0) as file:
         while piece := file.read(min(size - len(data), 1 << 16)):
             data += piece
     return bytes(data)
@@ -83,6 +83,8 @@ def python_text(data: bytes) -> str:
     no harm in a comment or a string. The result can be saved as UTF-8, because a coding line is changed to say so.
     """
     text = cleaned(data.decode(python_encoding(data), "backslashreplace"))
+    if "coding" not in text:  # This is the usual case, and far quicker to tell than by `sub`.
+        return text
     return DECLARED_ENCODING.sub(r"\1utf-8", text)
 
 

@@ -180,7 +180,7 @@ def _detours(path: tuple[Stop, ...]) -> dict[str, tuple[Stop, ...]]:
 
 
 def _built_in_units() -> Mapping[str, Unit]:
-    built_in = lessons()
+    built_in = set(lessons())
     return {unit.name: unit for unit in units() if unit.lessons[0] in built_in}
 
 
@@ -323,6 +323,6 @@ def _lessons_at(path: tuple[Stop, ...]) -> list[Lesson]:
 
 def _lessons_named(names: list[str]) -> list[Lesson]:
     """The built-in lessons with these names, without any that another package's lesson has displaced."""
-    known = course()
+    known = set(course())
     by_name = {lesson.name: lesson for lesson in lessons() if lesson in known}
     return [by_name[name] for name in names if name in by_name]
