@@ -59,6 +59,7 @@ from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.scenarios.plugins.usual_names import protocol_called
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.scenarios.user_files import nearest
 from consensus_lab.sim.trace_files import command as play_command
 
@@ -271,6 +272,7 @@ def copy_of_template(template: Workbook) -> Workbook:
     is_flag=True,
     help="Print JSON with the keys name, title, project, exercises, passed, absent and folder.",
 )
+@reading_once()
 def list_command(as_json: bool) -> None:
     """List the lessons, and show your progress in the ones that you have started."""
     mistakes = {lesson: mistake_in(lesson) for lesson in course()}

@@ -68,6 +68,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.whole_files import write_whole
 
@@ -127,7 +128,8 @@ def pack_course(request: Request, assignment: Assignment | None) -> None:
         if request.source:
             books = _settled(request, {}, all_workbooks(request.source, tell, without=taken), taken, folders)
         else:
-            found = {lesson.name: workbook_of(lesson, folders=folders) for lesson in course()}
+            with reading_once():
+                found = {lesson.name: workbook_of(lesson, folders=folders) for lesson in course()}
             books = _settled(request, found, {}, taken, folders)
         _pack_all_lessons(books, request.student, request.source, assignment, folders)
 

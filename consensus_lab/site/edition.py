@@ -20,6 +20,7 @@ from consensus_lab.installation import install_command
 from consensus_lab.language.catalogue import ENGLISH, translations
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site import handouts, linked_files
 from consensus_lab.site.bundles import bundles_of, joined
 from consensus_lab.site.cache.store import Made, Part, Product
@@ -86,6 +87,7 @@ class Edition:
     Raises BuildFailed if the contents name pages that cannot exist.
     """
 
+    @reading_once()
     def __init__(self, contents: Contents) -> None:
         self.contents = contents
         self.language = language()
@@ -136,6 +138,7 @@ class Edition:
             text += f"\n\n{self._definitions}"
         return with_search_terms(text, page, self.language, self.contents.sources)
 
+    @reading_once()
     def parts_of(self, page: str) -> list[Part]:
         """Return the slow parts of a page, and the files that it loads, in the order in which a reader meets them."""
         if self._is_left_out(page):
@@ -196,6 +199,7 @@ class Edition:
         return pages_of_lessons_in_steps()
 
     @cached_property
+    @reading_once()
     def _titles(self) -> dict[str, str]:
         """The words by which other pages link to each page."""
         titles = {page: title_of(self._source(page)) for page in self._files}
@@ -212,6 +216,7 @@ class Edition:
     # -- all pages -----------------------------------------------------------------------------------------------------
 
     @cached_property
+    @reading_once()
     def parts(self) -> list[Part]:
         """The parts of all pages, each only once."""
         return list(dict.fromkeys(part for page in self.pages for part in self.parts_of(page)))

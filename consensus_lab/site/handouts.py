@@ -15,6 +15,7 @@ from consensus_lab.grading.lessons import Lesson, lesson_in, lessons
 from consensus_lab.grading.tasks import CARD, heading_pattern
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site.chapters import address_of
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.linked_files import with_file_links
@@ -68,6 +69,7 @@ def number_of(lesson: Lesson) -> int:
     return int(lesson.name[:2])
 
 
+@reading_once()
 def page(lesson: Lesson) -> str:
     """Return a lesson's page in Markdown: the README that students get, figures of its subject, and the hints."""
     readme = lesson.in_my_language("README.md")

@@ -21,6 +21,7 @@ from consensus_lab.course.steps.units import unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site.chapters import (
     PATHS,
     address_of,
@@ -105,6 +106,7 @@ def tour_files() -> dict[str, str]:
 # -- short paths -------------------------------------------------------------------------------------------------------
 
 
+@reading_once()
 def path_neighbors(home: str, page: str, titles: Mapping[str, str], skipped: set[str]) -> str:
     """Return what the paths add to the end of a page. `home` is the text of the home page.
 
@@ -141,6 +143,7 @@ def short_paths(home: str) -> dict[str, list[str]]:
     return paths
 
 
+@reading_once()
 def pages_of_lessons_in_steps() -> set[str]:
     """Return the pages of the lessons whose steps are in a chapter. This reads every chapter."""
     pages = set()
@@ -226,6 +229,7 @@ def _page_of_lesson(name: str) -> str:
 # -- progress ----------------------------------------------------------------------------------------------------------
 
 
+@reading_once()
 def course_outline() -> str:
     """Return a hidden element that tells `player/progress.js` what there is to do at each place on the map.
 

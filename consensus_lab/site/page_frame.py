@@ -28,6 +28,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.catalogue import kinds_by_chapter
 from consensus_lab.scenarios.free.boards import free_boards
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site.chapters import above_title, anchor_of_unit, chapters
 from consensus_lab.site.lectures import slides_links
 from consensus_lab.site.sources import FRONT, BuildFailed, body_of, metadata_of
@@ -47,6 +48,7 @@ MINUTES_PER_STEP = 5
 """The time for a step's introduction, story and turn."""
 
 
+@reading_once()
 def framed(text: str, page: str, titles: Mapping[str, str]) -> str:
     """Return a page with its frame: a box of goals at the top, and a summary and exercises at the end.
 
@@ -116,6 +118,7 @@ def lessons_in_steps(text: str) -> set[str]:
     return short_names
 
 
+@reading_once()
 def opening(metadata: Mapping[str, Any], titles: Mapping[str, str], page_name: str) -> str:
     """Return the box above a page's text: its goals, the time that it takes, and what to read before it."""
 

@@ -9,10 +9,12 @@ from pathlib import Path
 
 from consensus_lab.language.sentences import language
 from consensus_lab.scenarios.plugins.descriptor import descriptors
+from consensus_lab.scenarios.reading_once import once_per_reading
 
 SUFFIXES = (".lecture", ".lecture.txt")  # Notepad adds .txt
 
 
+@once_per_reading
 def lecture_files() -> dict[str, Path]:
     """The lectures of all protocols by name, in their order. Each is in the reader's language if it is translated.
 

@@ -8,6 +8,7 @@ from consensus_lab.course.turns.file_format import NAME, RELEASE_OF_FORMAT_1, lo
 from consensus_lab.grading.lessons import STEPS, Exercise, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.reading_once import once_per_reading
 from consensus_lab.scenarios.releases import read_release
 from consensus_lab.scenarios.user_files import suggest
 
@@ -111,6 +112,7 @@ class Steps:
         return by_name[name]
 
 
+@once_per_reading
 def steps_of(lesson: Lesson) -> Steps:
     """The steps of a lesson, which may have none. Raises BadInput."""
     file = lesson.folder / STEPS

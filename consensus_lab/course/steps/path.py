@@ -11,6 +11,7 @@ from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.plugins.descriptor import OwnSystem, descriptor, from_toml
+from consensus_lab.scenarios.reading_once import once_per_reading
 
 
 @dataclass(frozen=True)
@@ -102,6 +103,7 @@ class _Installation:
         return replace(destination, lesson=lesson, unit=unit.name, anchor=anchor)
 
 
+@once_per_reading
 def stops() -> tuple[Stop, ...]:
     """The stops in their order. A teacher's kit may have only some of the lessons, and then the others are left out."""
     built_in = lessons()

@@ -15,6 +15,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.plugins.descriptor import from_toml
 from consensus_lab.scenarios.plugins.usual_names import protocol_called
+from consensus_lab.scenarios.reading_once import once_per_reading
 from consensus_lab.scenarios.user_files import suggest
 
 
@@ -111,6 +112,7 @@ def rules_on(arrow: Arrow) -> list[tuple[LessonStep, Exercise]]:
     return found
 
 
+@once_per_reading
 def listed_units() -> list[Unit]:
     """The units that have a file, and of whose lessons at least one is installed."""
     built_in = lessons()
@@ -127,6 +129,7 @@ def listed_units() -> list[Unit]:
     return found
 
 
+@once_per_reading
 def units() -> list[Unit]:
     """All units, including the lessons of other packages and of the working folder. `steps.path` has their order."""
     listed = listed_units()

@@ -28,6 +28,7 @@ from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.scenarios.user_files import python_name, read_at_most, read_text, read_whole
 
 DEEPEST_ARCHIVE = 3
@@ -49,6 +50,7 @@ def opened(path: Path, *, follows_links: bool = True) -> Iterator[Work]:
         yield work
 
 
+@reading_once()
 def read_work(path: Path, scratch: Path, *, follows_links: bool = True) -> Work:
     """Find the answers in a path. Archives are extracted below `scratch`. Raises BadInput if the path is unreadable."""
     reader = _Reader(Work(path), scratch, follows_links)

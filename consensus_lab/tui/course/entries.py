@@ -17,6 +17,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
 from consensus_lab.scenarios.plugins.descriptor import OwnSystem
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, NOT_BEGUN, TO_RUN, TO_WATCH, Box, PathMap, StartRow
 from consensus_lab.tui.course import CONTINUE, ENTRANCE, PREFIX, SYSTEM
 from consensus_lab.tui.course.progress import (
@@ -34,7 +35,7 @@ if TYPE_CHECKING:
 
 def path_map(progress: Progress) -> PathMap:
     """A unit whose steps cannot be read says why."""
-    with progress.folders.searching_once():
+    with reading_once(), progress.folders.searching_once():
         return _path_map(progress)
 
 
