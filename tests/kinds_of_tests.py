@@ -90,8 +90,34 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 
 @pytest.hookimpl(wrapper=True)
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> Iterator[None]:
+    """Drop the parameters of other tiers, before pytest makes a test of each of them only to deselect it.
+
+    pytest has no public way to do that. We keep one case of every test, so that its marks are checked as usual.
+    """
+    yield
+    config = metafunc.config
+    is_usual_run = not any(map(config.getoption, ("--soak", "--all-cases", "--moved")))
+    names_a_case = any("::" in argument for argument in config.args)
+    cases = metafunc._calls
+    if is_usual_run and not names_a_case and not any(case.marks for case in cases):
+        needed = needed_cases(metafunc.definition, [case.id for case in cases])
+        metafunc._calls = [case for case in cases if case.id in needed] or cases[:1]
+
+
+def needed_cases(test: pytest.Function, known: list[str]) -> set[str]:
+    """The IDs of those cases that may run, or that the test's mark names. If it names a wrong one, these are all."""
+    mark = test.get_closest_marker("soak") or test.get_closest_marker("soak_only")
+    if mark is not None:
+        named = {*mark.kwargs.get("in_ci", ()), *mark.kwargs.get("cases", ())}
+        return named if named.issubset(known) else set(known)
+    other_tier = "not long" if test.get_closest_marker("long") else "long"
+    return set() if test.config.option.markexpr == other_tier else set(known)
+
+
+@pytest.hookimpl(wrapper=True)
 def pytest_pycollect_makeitem(collector: pytest.Collector, name: str) -> Iterator[None]:
-    """Check a `soak` mark here, where all cases of its test are known, whichever of them the command line selects."""
+    """Check a `soak` mark here, where the cases that it names are known, whichever of them the command line selects."""
     collected = yield
     cases = collected if isinstance(collected, list) else []
     for mark, mistake_in in {"soak": mistake_in_the_mark, "soak_only": mistake_in_the_move}.items():

@@ -65,6 +65,14 @@ def test_the_second_tier_adds_the_long_tests_and_exactly_the_named_cases(tmp_pat
     assert ended(run(tmp_path), "PASSED") == [*QUICK, "test_seeded", "test_many[b]"]
 
 
+def test_the_cases_of_other_tiers_are_not_even_made(tmp_path: Path):
+    one_long_case = '@pytest.mark.parametrize("case", [1, pytest.param(2, marks=pytest.mark.long)])'
+    files = {"test_a.py": f"{TESTS}\n{one_long_case}\ndef test_mixed(case): pass\n"}
+    output = run_suite(tmp_path, "tests.kinds_of_tests", files, "-m", "long")
+    assert ended(output, "PASSED") == ["test_seeded", "test_many[b]", "test_mixed[2]"]
+    assert "3 deselected" in output  # one case each of test_quick, test_moved and test_mixed
+
+
 def test_all_fixed_cases_run_with_the_usual_seed_and_amount(tmp_path: Path):
     assert ended(run(tmp_path, "--all-cases"), "PASSED") == [*QUICK, "test_seeded", *MANY, "test_moved"]
 
