@@ -342,9 +342,10 @@ def _pack_all_lessons(
                 folders.known.note_grading(book)
             _write_pack(file.name, _pack_of(packed, names, student), "", packed.values())
         warnings = [warning for name, book in written.items() for warning in _warnings_on(book, packed[name])]
-        left_out = list(left_out_of_course(written, packed, folders))
-        click.echo(tr("{file} has this work of yours:", file=file))
-        print_lines(*indented(progress_lines(packed)))
+        with reading_once():
+            left_out = list(left_out_of_course(written, packed, folders))
+            click.echo(tr("{file} has this work of yours:", file=file))
+            print_lines(*indented(progress_lines(packed)))
     print_lines(tr("It was taken from these files:"), *indented(_origin_lines(written, source)))
     if not source:
         doubtful = [book for book in written.values() if folders.is_only_graded(book)]

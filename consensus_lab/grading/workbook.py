@@ -100,7 +100,7 @@ class Workbook:
     def _is_installed_file(self) -> bool:
         # `lesson.own` is true if the lesson is the user's own folder, and not an installed one.
         installed = (self.lesson.folder / "exercise.py", original_file(self.lesson.folder))
-        return not self.lesson.own and self.exercise.resolve() in map(Path.resolve, installed)
+        return not self.lesson.own and any(_lead_to_same_path(self.exercise, file) for file in installed)
 
     @property
     def _repository(self) -> Path | None:
@@ -796,6 +796,14 @@ def _checksum(data: bytes) -> str:
 def _checksum_of_lines(data: bytes) -> str:
     """On Windows, git and editors may change the line ends of a file that nobody has edited."""
     return _checksum(data.replace(b"\r\n", b"\n"))
+
+
+def _lead_to_same_path(file: Path, other: Path) -> bool:
+    """Resolving a path is slow, so we first look whether these are different files. Hard links count as different."""
+    with suppress(OSError):
+        if not os.path.samefile(file, other):
+            return False
+    return file.resolve() == other.resolve()
 
 
 def _is_writable(folder: Path) -> bool:

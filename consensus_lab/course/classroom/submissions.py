@@ -19,6 +19,7 @@ from consensus_lab.course.classroom.downloads import Downloads
 from consensus_lab.course.classroom.ownership import Collector, Submission
 from consensus_lab.course.work.answers import Answers, Work, is_named_exercise
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.scenarios.user_files import portable_text
 
 NO_SUBMISSION = (
@@ -115,9 +116,10 @@ def downloaded(
             folders.append(downloads.sort(path, Path(scratch, f"{index}.download", name)))
         collector = Collector(Path(scratch), students, downloads)
         try:
-            for folder in folders:
-                collector.add_path(folder)
-            everyone = _listed(collector, assigned)
+            with reading_once():
+                for folder in folders:
+                    collector.add_path(folder)
+                everyone = _listed(collector, assigned)
         except BadInput as error:
             raise BadInput(downloads.with_real_names(str(error))) from None
         ignored = tuple(Path(downloads.with_real_names(entry)) for entry in collector.ignored)

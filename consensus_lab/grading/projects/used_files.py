@@ -86,19 +86,19 @@ def used_files(project: Lesson, exercise: Path) -> dict[str, Path]:
 
 def own_modules(project: Lesson, exercise: Path) -> list[Path]:
     """Return the student's modules: all those in a project's folder, and otherwise those that the answers import."""
+    if project.is_project and exercise.name == "exercise.py":
+        files = [file for file in sorted(exercise.parent.glob("*.py")) if _may_be_own_module(file)]
+    else:
+        files = list(imported_files(exercise))  # The other files here may be backups, or the work of other students.
+    if all(file.name in FILES for file in files):
+        return []  # Most students have no module, and listing the lesson's files is slow.
     course_files = _files_of_the_course(project)
-    if not project.is_project or exercise.name != "exercise.py":
-        # The other files here may be backups, or the work of other students.
-        return [file for file in imported_files(exercise) if file.name not in course_files]
-    modules = []
-    for file in sorted(exercise.parent.glob("*.py")):
-        if not _is_regular_file(file):
-            continue
-        belongs_to_course = file.name in course_files or is_secret(file.name)  # secret files, such as the solution
-        is_importable = file.stem.isidentifier()
-        if is_importable and not belongs_to_course and not file.name.startswith("test_"):
-            modules.append(file)
-    return modules
+    return [file for file in files if file.name not in course_files]
+
+
+def _may_be_own_module(file: Path) -> bool:
+    is_importable = file.stem.isidentifier() and _is_regular_file(file)
+    return is_importable and not is_secret(file.name) and not file.name.startswith("test_")
 
 
 def _files_of_the_course(lesson: Lesson) -> tuple[str, ...]:

@@ -21,6 +21,7 @@ from consensus_lab.course.steps.path import (
 from consensus_lab.course.steps.units import Unit
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.language.sentences import tr
+from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site.chapters import address_of, title_of_stop, title_of_trip
 
 
@@ -40,6 +41,7 @@ class WayOnward(TypedDict, total=False):
     isBelow: bool  # whether `next` is the card that follows on the same page
 
 
+@reading_once()
 def way_onward(unit: Unit) -> WayOnward:
     """Return nothing for a teacher's own lesson, which is off the path."""
     if destination_of(unit) is None:
