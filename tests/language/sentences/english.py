@@ -391,9 +391,11 @@ def _said_in(path: Path) -> Iterator[str]:
         if isinstance(node, ast.Call):  # several functions may use one name, each for a sentence of its own
             names = [each.id for each in node.args if isinstance(each, ast.Name)]
             latest = {name: value for name in names for line, value in assignments[name] if line < node.lineno}
-            yield from _said(node, constants | latest)
+            yield from _said(node, constants | latest if latest else constants)
+    lines_of_choices = [node.lineno for node in nodes if isinstance(node, ast.If) and node.orelse]
     for function in nodes:
-        if isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef):
+        is_function = isinstance(function, ast.FunctionDef | ast.AsyncFunctionDef)
+        if is_function and any(function.lineno < line <= function.end_lineno for line in lines_of_choices):
             yield from _said_in_branches(function, constants)
 
 

@@ -1,4 +1,4 @@
-"""The computers of a student and of a teacher. Each has its own home, and runs every command in a new process."""
+"""The computers of a student and of a teacher. Each has its own home, and each command its own process."""
 
 import json
 import os
@@ -8,7 +8,9 @@ import sys
 from pathlib import Path
 from typing import NamedTuple
 
+from consensus_lab.grading.runner.warm_process import can_fork
 from tests.conftest import REPO
+from tests.course.work.journeys.forking_python import ForkingPython
 from tests.patience import PATIENCE
 from tests.shipped_lessons import copy_lessons
 
@@ -22,6 +24,7 @@ class Course:
 
     def __init__(self, folder: Path) -> None:
         self.wheel = folder / "site-packages"
+        self.pythons = Pythons()
         self._rest = folder / "repository"  # all but the package
         for name in ("tests", "site/pages"):
             shutil.copytree(REPO / name, self._rest / name, ignore=NOT_DOWNLOADED)
@@ -52,22 +55,25 @@ class Output(NamedTuple):
         return self.stderr + self.stdout
 
 
-class Computer:
-    def __init__(self, home: Path, installation: Path) -> None:
-        home.mkdir(parents=True)
-        self.home = home
-        self.cwd = home
-        self.installation = installation  # the folder from which Python imports the package
+class Pythons:
+    """The first command of each kind gets a new Python. Later ones are forked from one that has done its imports."""
 
-    def python(self, *arguments: str) -> Output:
-        """Run Python as an installed script would, without the working folder on the import path."""
-        variables = {name: os.environ[name] for name in INHERITED if name in os.environ}
-        variables |= dict.fromkeys(("HOME", "USERPROFILE", "WIN_PD_OVERRIDE_LOCAL_APPDATA"), str(self.home))
-        variables |= {"PYTHONPATH": str(self.installation), "PYTHONUTF8": "1", "CONSENSUS_LAB_LANG": "en"}
-        variables["COLUMNS"] = "1000"  # so that no path is broken in two
+    def __init__(self) -> None:
+        self._kinds_seen: set[tuple[str, ...]] = set()
+        self._by_installation: dict[str, ForkingPython] = {}
+
+    def run(self, arguments: tuple[str, ...], cwd: Path, variables: dict[str, str]) -> Output:
+        kind = kind_of(arguments)
+        if kind in self._kinds_seen and can_fork():
+            installation = variables["PYTHONPATH"]
+            if installation not in self._by_installation:
+                self._by_installation[installation] = ForkingPython(variables)
+            return Output(*self._by_installation[installation].run(arguments, cwd, variables))
+
+        self._kinds_seen.add(kind)
         done = subprocess.run(
             [sys.executable, "-P", *arguments],
-            cwd=self.cwd,
+            cwd=cwd,
             env=variables,
             stdin=subprocess.DEVNULL,
             capture_output=True,
@@ -75,7 +81,39 @@ class Computer:
             timeout=PATIENCE,
             check=False,
         )
-        output = Output(done.stdout, done.stderr)
+        return Output(done.stdout, done.stderr)
+
+    def end(self) -> None:
+        """Call this after each journey, because the next one may install the course at the same path."""
+        for python in self._by_installation.values():
+            python.end()
+        self._by_installation.clear()
+
+
+def kind_of(arguments: tuple[str, ...]) -> tuple[str, ...]:
+    """The name of a script, a module or one of our commands, without its arguments."""
+    match arguments:
+        case ("-m", "consensus_lab", "learn", subcommand, *_):
+            return "learn", subcommand
+        case ("-m", "consensus_lab", name, *_) | ("-m", name, *_) | (name, *_):
+            return (name,)
+
+
+class Computer:
+    def __init__(self, home: Path, course: Course) -> None:
+        home.mkdir(parents=True)
+        self.home = home
+        self.cwd = home
+        self.installation = course.wheel  # the folder from which Python imports the package
+        self._pythons = course.pythons
+
+    def python(self, *arguments: str) -> Output:
+        """Run Python as an installed script would, without the working folder on the import path."""
+        variables = {name: os.environ[name] for name in INHERITED if name in os.environ}
+        variables |= dict.fromkeys(("HOME", "USERPROFILE", "WIN_PD_OVERRIDE_LOCAL_APPDATA"), str(self.home))
+        variables |= {"PYTHONPATH": str(self.installation), "PYTHONUTF8": "1", "CONSENSUS_LAB_LANG": "en"}
+        variables["COLUMNS"] = "1000"  # so that no path is broken in two
+        output = self._pythons.run(arguments, self.cwd, variables)
         assert "Traceback" not in output.text, output.text
         return output
 

@@ -35,7 +35,7 @@ class Student:
         self._chance = chance
         self._numbers = count(1)
         self._is_editable = is_editable
-        self._computer = Computer(folder / "home", course.wheel)
+        self._computer = Computer(folder / "home", course)
         self._home = self._computer.home
         self._friends_files: dict[Path, bytes] = {}
         self.ledger = Ledger(self._computer)
@@ -342,7 +342,7 @@ class Student:
     def _marks_for(self, submission: Path) -> Marks:
         if not submission.exists():
             return Marks({}, set(), "")
-        teacher = Teacher(self._folder / f"teacher{next(self._numbers)}", self._course.wheel)
+        teacher = Teacher(self._folder / f"teacher{next(self._numbers)}", self._course)
         teacher.receive(submission)
         marks = teacher.grade()
         self.story.append("the teacher runs sweep submissions")

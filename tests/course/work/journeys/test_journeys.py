@@ -104,6 +104,7 @@ def travel(course: Course, folder: Path, seed: int, extra_actions: int = 0) -> J
         error.add_note(account_of(seed, student))
         raise
     finally:
+        course.pythons.end()
         shutil.rmtree(folder)  # It has several copies of the repository.
     complaint = "\n".join([account_of(seed, student), *dict.fromkeys(faults)]) if faults else ""
     return Journey(complaint, student.deeds | student.ledger.outcomes)
