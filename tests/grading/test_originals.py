@@ -11,6 +11,7 @@ from consensus_lab.course.steps.methods import is_unwritten
 from consensus_lab.course.work import folders  # noqa: F401 - It copies HOMES, so it must be imported before that is patched.
 from consensus_lab.course.work.written import is_untouched
 from consensus_lab.grading import lessons as lessons_module
+from consensus_lab.grading.authoring import package_files  # noqa: F401 - So does this.
 from consensus_lab.grading.exercise_text import with_exercise_of
 from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
