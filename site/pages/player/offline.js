@@ -78,7 +78,7 @@
     try {
       if (!navigator.serviceWorker) throw new DOMException("", "NotSupportedError");
       const bytes = await copy.sizes(), size = Math.ceil(bytes.downloaded / 1e6), stored = Math.ceil(bytes.stored / 1e6);
-      const sentence = lab.tr("This saves the whole course in this language. The download is at most {size} MB, and your offline copy will take about {stored} MB.", { size, stored });
+      const sentence = lab.tr("This saves the whole course in this language. The download is at most {size} MB. Your offline copy is compressed, and will take about {stored} MB.", { size, stored });
       show("offered", sentence, lab.tr("Download {size} MB", { size }), begin);
     } catch (error) {
       await showState(error.name === "TypeError" ? lab.tr("The site cannot be reached. Check the connection, and try again.") : reason(error));
