@@ -598,7 +598,7 @@ def solution(lesson: str, named: str, anyway: bool) -> None:
         show_whole_solution(book, anyway)
         return
     if not named:
-        raise click.UsageError("Missing argument 'EXERCISE'.")
+        raise click.UsageError(f"Missing argument 'EXERCISE'. Give a number from 1 to {len(book.lesson.exercises)}.")
     exercise = book.lesson.exercise_named(named)
     our_solution = book.lesson.solution(exercise)
     if exercise.name not in book.once_passed and not anyway:

@@ -61,7 +61,7 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.grading.grade import GraderFailed, grade
 from consensus_lab.grading.lessons import course
 from consensus_lab.grading.own_modules import imports_that_cannot_travel
-from consensus_lab.grading.projects.used_files import used_files
+from consensus_lab.grading.projects.used_files import own_modules, used_files
 from consensus_lab.grading.runner.stray_bytes import encoding_trouble
 from consensus_lab.grading.workbook import PRIVATE, Workbook, relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
@@ -369,10 +369,10 @@ def _origin_lines(books: Mapping[str, Workbook], source: str) -> list[str]:
 
 
 def _origin_of(book: Workbook, source: str) -> str:
-    """The file of a lesson as the student knows it. One from an archive is only a hidden copy."""
+    """The files of a lesson as the student knows them. One from an archive is only a hidden copy."""
     if PRIVATE in book.exercise.parts:
         return source
-    return str(book.exercise)
+    return tr(", ").join(map(str, [book.exercise, *own_modules(book.lesson, book.exercise)]))
 
 
 @contextmanager

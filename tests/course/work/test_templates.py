@@ -108,7 +108,9 @@ def test_a_students_module_beside_a_template_is_packed(name):
     template = Path("lessons", name, "exercise.py")
     template.write_text(find_lesson(name).read("solution.py") + "import helpers\n", "utf-8")
     template.with_name("helpers.py").write_text("MAJORITY = 2\n", "utf-8")
-    assert invoke("learn", "pack", "--all", "Ada").exit_code == 0
+    packed = invoke("learn", "pack", "--all", "Ada")
+    assert packed.exit_code == 0
+    assert str(template.with_name("helpers.py")) in packed.output.partition("It was taken from these files")[2]
     with zipfile.ZipFile("Ada-consensus-lab.zip") as pack:
         modules = {file for file in pack.namelist() if file.endswith(".py")}
     assert modules == {f"{name}/exercise.py", f"{name}/helpers.py"}
