@@ -14,7 +14,7 @@ from tests.shipped_lessons import copy_lesson
 
 
 @pytest.fixture
-def lesson(tmp_path):
+def mine(tmp_path):
     return Lesson(copy_lesson(find_lesson("paxos"), tmp_path / "30_mine"), own=True)
 
 
@@ -28,23 +28,23 @@ def replace_in(file, old, new):
     os.utime(file, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
-def test_the_next_reading_sees_an_edit(lesson):
+def test_the_next_reading_sees_an_edit(mine):
     with reading_once():
-        steps = steps_of(lesson)
+        steps = steps_of(mine)
         with reading_once():
-            assert steps_of(lesson) is steps
-        assert steps_of(lesson) is steps
+            assert steps_of(mine) is steps
+        assert steps_of(mine) is steps
 
     name = steps.all[0].name
-    replace_in(lesson.folder / "steps.toml", f'name = "{name}"', f'name = "{name[::-1]}"')
+    replace_in(mine.folder / "steps.toml", f'name = "{name}"', f'name = "{name[::-1]}"')
     with reading_once():
-        assert steps_of(lesson).all[0].name == name[::-1]
+        assert steps_of(mine).all[0].name == name[::-1]
 
 
-def test_a_new_lesson_object_sees_an_edited_exercise(lesson):
-    name = lesson.exercises[0].name
-    replace_in(lesson.folder / "exercise.py", f"class {name}(", f"class {name.upper()}(")
-    assert Lesson(lesson.folder, own=True).exercises[0].name == name.upper()
+def test_a_new_lesson_object_sees_an_edited_exercise(mine):
+    name = mine.exercises[0].name
+    replace_in(mine.folder / "exercise.py", f"class {name}(", f"class {name.upper()}(")
+    assert Lesson(mine.folder, own=True).exercises[0].name == name.upper()
 
 
 def test_an_error_ends_the_reading():

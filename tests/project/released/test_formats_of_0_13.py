@@ -18,6 +18,7 @@ from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import sent_by
 from consensus_lab.site.publishing.output_folder import MARK, replace_build
 from consensus_lab.site.sources import BuildFailed
+from tests.shipped_lessons import copy_lesson
 
 STORED = Path(__file__).parent / "0.13.0"
 
@@ -42,7 +43,7 @@ def test_the_crash_in_a_saved_branch_loses_only_the_messages_that_it_names():
 
 
 def test_the_record_of_given_files_tells_a_students_edit_from_a_teachers_correction(tmp_path: Path):
-    teachers = Path(shutil.copytree(find_lesson("ping").folder, tmp_path / "teacher" / "00_ping"))
+    teachers = copy_lesson(find_lesson("ping"), tmp_path / "teacher" / "00_ping")
     students = Path(shutil.copytree(STORED / "00_ping", tmp_path / "student" / "00_ping"))
     for name in ("README.md", "hints.md"):
         (teachers / name).write_text((teachers / name).read_text("utf-8") + "A correction.\n", "utf-8")
