@@ -51,7 +51,7 @@ from consensus_lab.kernel.context import (
     SetTimer,
 )
 from consensus_lab.kernel.cost import Cost
-from consensus_lab.kernel.invariant import Decision, Invariant, View, Violation, invariant, summary
+from consensus_lab.kernel.invariant import Decision, Invariant, View, Violation, ever_written, invariant, summary
 from consensus_lab.kernel.message import Address, Disconnected, Recovered, Start, message
 from consensus_lab.kernel.node import Node
 from consensus_lab.kernel.process import Process, upon
@@ -86,6 +86,7 @@ __all__ = [
     "View",
     "Violation",
     "Waiting",
+    "ever_written",
     "invariant",
     "message",
     "summary",

@@ -54,6 +54,12 @@ class Network:
     links: Links  # BAG if messages may arrive in any order, and FIFO if each link keeps their order
     flight: tuple[Envelope, ...] = ()  # the messages in flight
     cuts: Cuts = ()
+    unsent: tuple[Envelope, ...] = ()  # the messages that a pause has caught before they left their node
+
+    @property
+    def undelivered(self) -> tuple[Envelope, ...]:
+        """The messages in flight, and those that will be when their senders resume."""
+        return self.flight + self.unsent
 
     def is_cut(self, link: Link) -> bool:
         return link in dict(self.cuts)
@@ -90,7 +96,7 @@ class Network:
 
     def plus(self, *envelopes: Envelope) -> Network:
         """The network with these envelopes behind all others."""
-        return _network(self.links, self.flight + envelopes, self.cuts)
+        return _network(self.links, self.flight + envelopes, self.cuts, self.unsent)
 
     def take(self, sender: Address, to: Address, content: Any) -> tuple[Envelope, Network]:
         """Return the envelope that `find` would find, and the network without it. The envelope must be in flight.
@@ -103,26 +109,37 @@ class Network:
                 continue
             if envelope.message is content or alike(envelope.message, content):
                 remaining = flight[:index] + flight[index + 1 :]
-                return envelope, _network(self.links, remaining, self.cuts)
+                return envelope, _network(self.links, remaining, self.cuts, self.unsent)
         raise AssertionError(f"nothing in flight for {sender} -> {to} {render(content)}")
 
     def minus(self, *envelopes: Envelope) -> Network:
-        """The network without these envelopes."""
+        """The network without these envelopes in flight."""
         removed_ids = set(map(id, envelopes))
         remaining = tuple([envelope for envelope in self.flight if id(envelope) not in removed_ids])
-        return _network(self.links, remaining, self.cuts)
+        return _network(self.links, remaining, self.cuts, self.unsent)
+
+    def holding(self, *envelopes: Envelope) -> Network:
+        """The network in which these envelopes are no longer in flight, but wait at their sender."""
+        return _network(self.links, self.minus(*envelopes).flight, self.cuts, self.unsent + envelopes)
+
+    def without_unsent(self, sender: Address, to: Address | None = None) -> Network:
+        """The network without the messages that wait at this sender: all of them, or those for one receiver."""
+        if not self.unsent:
+            return self
+        remaining = [each for each in self.unsent if each.sender != sender or to not in (None, each.to)]
+        return _network(self.links, self.flight, self.cuts, tuple(remaining))
 
     def cut(self, links: Iterator[Link] | tuple[Link, ...], now: int) -> Network:
         """Cut these links at the time `now`. A link that is cut already keeps the time of its cut."""
         new_cuts = tuple((link, now) for link in links if not self.is_cut(link))
-        return _network(self.links, self.flight, tuple(sorted(self.cuts + new_cuts)))
+        return _network(self.links, self.flight, tuple(sorted(self.cuts + new_cuts)), self.unsent)
 
     def heal(self, *links: Link) -> Network:
         """Repair these links, or every link if none is named."""
         if not links:
-            return _network(self.links, self.flight, ())
+            return _network(self.links, self.flight, (), self.unsent)
         remaining_cuts = tuple([(link, since) for link, since in self.cuts if link not in links])
-        return _network(self.links, self.flight, remaining_cuts)
+        return _network(self.links, self.flight, remaining_cuts, self.unsent)
 
     def is_broken(self, link: Link) -> bool:
         """On FIFO links: whether the connection was lost and the sender has not been notified yet."""
