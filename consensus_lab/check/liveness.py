@@ -269,6 +269,7 @@ class LivenessSearch(LimitedSearch):
         is_goal_of_library = is_shipped(claim.goal.check)
         has_journals = not cast.recurrence or is_goal_of_library
         viewer = StateViewer(self.space, aspects, has_journals=has_journals)
+        self.viewer = viewer
 
         @cache
         def shows_goal(visible: int) -> bool:

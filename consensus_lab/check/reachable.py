@@ -130,7 +130,7 @@ def identity(world: World) -> Hashable:
 def _machine_identity(machine: Machine) -> Hashable:
     node = machine.node
     # `torn` is about a record that a crash has left half written.
-    disk = (tuple(machine.disk.records), machine.disk.torn)
+    disk = (tuple(machine.disk.records), machine.disk.torn, machine.disk.lost)
     if node is None:
         return disk
     # Of an effect that waits for the disk, it matters only how many more records it waits for.

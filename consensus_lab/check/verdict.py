@@ -28,6 +28,7 @@ from consensus_lab.language.sentences import tr
 WITHIN = "within this bound"
 TOO_MANY_COPIES = "any step that sends a message while too many equal ones are in flight, unless you raise --copies"
 STOPPED_BY_COPIES = "no step was taken, because each would put too many equal messages in flight, so raise --copies"
+LOST_DISKS_UNREAD = "{names} read nothing of a lost disk; to read all that a node has ever written, use ever_written"
 EVERY_CLAIM = "every claim"
 """The name in an `Unjudged` whose reason applies to all invariants."""
 
@@ -93,6 +94,7 @@ class Verdict:
     untried: tuple[str, ...] = ()  # what a complete search has left out, although its bound does not say so
     unseen_change: str = ""  # the reason if nothing is judged because a rule has changed what is part of no state
     walks: str = ""  # what came of the random walks after a search that could not finish
+    todays_disks: tuple[str, ...] = ()  # the claims that have read nothing of the disks that the search has lost
 
     @property
     def proved(self) -> bool:
@@ -111,10 +113,13 @@ class Verdict:
 
     @property
     def headline(self) -> str:
-        """The first line of the verdict: the finding, and a warning if it holds only for short runs."""
-        if self.bound.steps is None or not self.has_cut_runs_short:
-            return self.finding
-        return f"{self.finding}; runs of more than {count(self.bound.steps, 'step')} were not searched"
+        """The first line of the verdict: the finding, and whether it is limited to short runs or to today's disks."""
+        clauses = [self.finding]
+        if self.todays_disks and not self.stopped:
+            clauses.append(f"for {', '.join(self.todays_disks)}, this covers only today's disks")
+        if self.bound.steps is not None and self.has_cut_runs_short:
+            clauses.append(f"runs of more than {count(self.bound.steps, 'step')} were not searched")
+        return "; ".join(clauses)
 
     @property
     def finding(self) -> str:
@@ -150,6 +155,8 @@ class Verdict:
             # An idle invariant could not have failed in this search. A weak one may test less than it seems to.
             label = "idle:" if doubt.is_idle else "weak:"
             lines.append(f"{label:<10}{doubt}")
+        if self.todays_disks:
+            lines.append(f"disks:    {LOST_DISKS_UNREAD.format(names=', '.join(self.todays_disks))}")
         lines.append(f"bound:    {self.bounded_by}")
         lines += [f"untried:  {omission}" for omission in self.untried]
         lines.append(f"searched: {self.figures}")

@@ -99,7 +99,10 @@ FAULT_SCRIPTS = {
 }
 """Whole chains of faults in a fixed order. A seed plays at most one of them: see `plots`."""
 
-KINDS = MENU | AIMED | COMBINED | FAULT_SCRIPTS
+ON_REQUEST = {"wipe": "a node crashes, loses its disk, and restarts"}
+"""Faults that no protocol claims to withstand, so they happen only if somebody names them."""
+
+KINDS = MENU | AIMED | COMBINED | FAULT_SCRIPTS | ON_REQUEST
 """Every kind of fault, with a description of what it does."""
 
 GENERAL_KIND = {
@@ -126,21 +129,25 @@ OF_DATAGRAMS = frozenset({"loss", "duplication", "delay", "echo"})
 """The kinds that can happen only on datagram links."""
 OF_CONNECTIONS = frozenset({"reset", "half-open"})
 """The kinds that can happen only on connections."""
-OF_DISKS = frozenset({"slow-disk", "disk-error", "lazy-disk", "cut-writer", "cut-starter", "crash-writer", "echo"})
+OF_DISKS = frozenset({
+    "slow-disk", "disk-error", "lazy-disk", "cut-writer", "cut-starter", "crash-writer", "echo", "wipe",
+})  # fmt: skip
 """The kinds that can happen only to a protocol that writes to a disk."""
 CRASHES_AND_RESETS = frozenset({
-    "crash", "power", "late", "leader", "rolling", "disk-error", "tear", *OF_CONNECTIONS, *FAULT_SCRIPTS,
+    "crash", "power", "late", "leader", "rolling", "disk-error", "tear", "wipe", *OF_CONNECTIONS, *FAULT_SCRIPTS,
     *(kind for kind in KINDS if kind.startswith(("crash-", "reset-"))),
 })  # fmt: skip
 """The kinds that may crash a node or break a connection."""
 
-RECURRING = ("crash", "leader", "rolling", "power", "pause", "cut", "partition", "swizzle", "reset", "half-open")
+RECURRING = (
+    "crash", "leader", "rolling", "power", "pause", "cut", "partition", "swizzle", "reset", "half-open", "wipe",
+)  # fmt: skip
 """The kinds that happen at random moments. The other kinds in MENU affect a message, a write or the whole run."""
 _AIMED_CUTS_AND_CRASHES = [kind for kind in AIMED if kind.startswith(("cut-", "crash-"))]
 REACTIONS = (*_AIMED_CUTS_AND_CRASHES, "echo", *COMBINED, *FAULT_SCRIPTS)
 """The kinds that are triggered by what a server has just done."""
 COUNTED = ("loss", "duplication", "delay", "late", "disk-error", *RECURRING)
-"""The kinds in MENU whose occurrences can be counted. The other kinds only change how long things take."""
+"""The kinds whose occurrences can be counted. The other kinds in MENU only change how long things take."""
 
 # -- the profile of a seed ---------------------------------------------------------------------------------------------
 
@@ -228,7 +235,7 @@ def withstood(cast: Cast, kinds: Iterable[str]) -> tuple[str, ...]:
     claimed = KINDS if cast.withstands is None else cast.withstands
     selected = []
     for kind in kinds:
-        if kind in impossible:
+        if kind in impossible or kind in ON_REQUEST:
             continue
         if kind in claimed or GENERAL_KIND.get(kind) in claimed:
             selected.append(kind)

@@ -69,6 +69,16 @@ def crash_one(run: FuzzRun, candidates: Sequence[Address], kind: str) -> None:
         run.crash(victim, kind)
 
 
+def wipe(run: FuzzRun) -> None:
+    """Crash a random server that has written something, and let it restart with an empty disk."""
+    writers = [server for server in servers_up(run) if run.journals[server].items]
+    if writers:
+        victim = writers[run.random_below(len(writers))]
+        run.crash(victim, SIDE_EFFECT)
+        run.monitor.check()
+        run.wipe(victim)
+
+
 def rolling_restart(run: FuzzRun, servers: Sequence[Address]) -> None:
     """Restart the servers one by one, as for an upgrade. Each goes down when the previous one is back."""
     if not servers or not run.faults_enabled:
@@ -237,5 +247,6 @@ INJECT: dict[str, Callable[[FuzzRun], object]] = {
     "swizzle": Swizzle,  # its constructor schedules the whole fault
     "reset": reset,
     "half-open": lambda run: reset(run, "half-open"),
+    "wipe": wipe,
 }
 """For each kind of recurring fault, the function that injects it once."""

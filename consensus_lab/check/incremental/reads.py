@@ -6,7 +6,7 @@ state; a goal, which must hold at the end of a run; or a summary, which is a hel
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any, Literal, NamedTuple
 
 from consensus_lab.check.engine.freeze import freeze
@@ -71,6 +71,7 @@ class Question:
         # What it has read so far:
         self.fields: dict[Address, set[str]] = {}
         self.journals: set[Address] = set()
+        self.lost_disks: set[Address] = set()  # of those nodes, the ones whose lost journals it has read
         self.aspects: set[Aspect] = set()  # facts about the whole run, such as "faults"
         self.summaries: dict[Hashable, Question] = {}  # the shared helpers that it calls, by function and arguments
         # For each node, the attributes for which `note_attribute` need not be called any more.
@@ -99,6 +100,19 @@ class Question:
     def reads_decisions(self) -> bool:
         """Whether this has ever read the decisions, either itself or through a shared helper (a summary)."""
         return "decisions" in self.aspects or any(summary.reads_decisions for summary in self.summaries.values())
+
+    @property
+    def overlooked_disks(self) -> set[Address]:
+        """The nodes of which this reads the present disk but never a lost one, itself or through a shared helper."""
+        questions = list(self._with_summaries())
+        present = {node for question in questions for node in question.journals}
+        lost = {node for question in questions for node in question.lost_disks}
+        return present - lost
+
+    def _with_summaries(self) -> Iterator[Question]:
+        yield self
+        for summary in self.summaries.values():
+            yield from summary._with_summaries()
 
     @property
     def depth(self) -> int:

@@ -37,6 +37,7 @@ def test_no_verb_has_a_form_that_the_walk_does_not_know():
         "crash": "crash NODE [keeping COUNT] [torn] [reaching NODE ..., or nobody, or losing NODE:PLACE ...]",
         "heal": "heal FROM -> TO, or heal all",
         "partition": "partition NODE ... | NODE ... [| ...]",
+        "pause": "pause NODE [holding NODE:PLACE ...]",  # It delays messages, or loses them as a crash may.
         "sync": "sync NODE [only COUNT]",
     }
 

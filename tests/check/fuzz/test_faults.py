@@ -5,8 +5,8 @@ from itertools import pairwise
 
 import pytest
 
-from consensus_lab.check.fuzz import MENU, Campaign, Failure, investigate, menu_of
-from consensus_lab.check.fuzz.fault_profile import COUNTED, OF_DATAGRAMS, profile_of
+from consensus_lab.check.fuzz import Campaign, Failure, investigate, menu_of
+from consensus_lab.check.fuzz.fault_profile import COUNTED, KINDS, OF_DATAGRAMS, profile_of
 from consensus_lab.check.fuzz.nodes import CachedNodes
 from consensus_lab.check.fuzz.phases import MOST_EVENTS_TO_CONVERGE
 from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
@@ -33,6 +33,7 @@ VERBS = {
     "swizzle": {"partition"},
     "reset": {"reset"},
     "half-open": {"cut", "reset"},
+    "wipe": {"crash", "wipe"},
 }
 """What a kind of fault that strikes is made of, as the World calls it."""
 
@@ -57,7 +58,7 @@ def struck_by(kind: str, faults: int = 0) -> tuple[Cast, Failure]:
 
 
 def test_every_fault_consists_of_choices_of_a_world() -> None:
-    assert VERBS.keys() == set(COUNTED) < MENU.keys()
+    assert VERBS.keys() == set(COUNTED) < KINDS.keys()
 
 
 @pytest.mark.long
@@ -65,7 +66,7 @@ def test_every_fault_consists_of_choices_of_a_world() -> None:
 def test_each_kind_of_fault_happens_and_can_be_repeated(kind: str) -> None:
     cast, failure = struck_by(kind)
     finding = investigate(cast, failure)
-    assert f"{kind} ({MENU[kind]})" in str(finding)
+    assert f"{kind} ({KINDS[kind]})" in str(finding)
     assert [step.choice.verb for step in finding.story.trace if step.choice.fault][-1] in VERBS[kind]
     assert {pick.choice.verb for pick in failure.trail if pick.choice.fault} <= VERBS[kind]
 
