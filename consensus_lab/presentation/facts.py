@@ -153,6 +153,9 @@ class Wording(NamedTuple):
     of_results: Callable[[View, View], Iterable[Fact]] | None = None
     of_record: Callable[[Any], str | None] | None = None  # "the vote for red"
     tells_fields: bool = False  # whether captions say which fields a user's node has changed, as the board can't
+    # The nodes whose clients still wait for an answer. With this, a branch says when such a client is left alone.
+    waiting_clients: Callable[[View], Iterable[Address]] | None = None
+    of_answer: Callable[[Address, Any], Iterable[Fact]] | None = None  # on a branch: what a node has told its client
 
     def say(self, event: Event) -> str | None:
         """The sentences for a round in this wording alone, for a user's ``say`` that builds on a protocol's."""

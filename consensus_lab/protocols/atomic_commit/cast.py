@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar
 
-from consensus_lab.kernel import Address, Cast, Process, View
+from consensus_lab.kernel import Address, Cast, Process, View, ever_written
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.kernel.service import ANSWERED, Asked, Service, Waiting
 from consensus_lab.language.sentences import tr
@@ -57,12 +57,13 @@ class AtomicCommit(Service):
     def veto(self, view: View) -> tuple[Commit, Address] | None:
         """Find a server that forbids a commit in this state.
 
-        A server does so if it is unwilling, has aborted, or has an empty disk. Returns
-        the pair of the forbidden decision and that server, or None if there is none.
+        A server does so if it is unwilling, has aborted, or has written nothing.
+        Returns the forbidden decision and that server, or None if there is none.
         """
         unwilling = unwilling_in(view)
         aborted = [node for node, decision in view.decisions if decision == Abort()]
-        unprepared = [node for node in view.cast.addresses if not view.journal(node)]
+        servers = view.cast.addresses
+        unprepared = [node for node in servers if not ever_written(view, node)]
         objectors = [*unwilling, *aborted, *unprepared]
         if not objectors:
             return None

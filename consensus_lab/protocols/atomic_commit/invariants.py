@@ -6,7 +6,7 @@ is empty, and never a field of a process or the contents of a record.
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.kernel import Address, View, ever_written, invariant
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.atomic_commit.messages import Abort, Commit
 
@@ -69,7 +69,7 @@ def preparation(view: View) -> str | None:
     if committer is None:
         return None
     for server in view.cast.addresses:
-        if not view.journal(server):
+        if not ever_written(view, server):
             return f"{committer} has committed, but the disk of {server} is still empty"
     return None
 

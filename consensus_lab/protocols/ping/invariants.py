@@ -6,17 +6,18 @@ booked.
 
 from __future__ import annotations
 
-from consensus_lab.kernel import View, invariant
+from collections.abc import Iterable
+
+from consensus_lab.kernel import View, ever_written, invariant
 from consensus_lab.protocols.ping.caller import Caller
 from consensus_lab.protocols.ping.messages import Booked, Failure, Success
 
 SERVER = "server"
 
 
-def _booked_seats(view: View) -> list[str]:
-    """Return the seat of each booking on the server's disk, with any repetitions."""
-    journal = view.journal(SERVER)
-    return [record.seat for record in journal if isinstance(record, Booked)]
+def _booked_seats(records: Iterable[object]) -> list[str]:
+    """Return the seat of each booking among these records, with any repetitions."""
+    return [record.seat for record in records if isinstance(record, Booked)]
 
 
 @invariant(
@@ -25,7 +26,8 @@ def _booked_seats(view: View) -> list[str]:
     failure="False success",
 )
 def success(view: View) -> str | None:
-    booked = _booked_seats(view)
+    """The booking must last, so one on a lost disk does not count here."""
+    booked = _booked_seats(view.journal(SERVER))
     for node, result in view.decisions:
         if isinstance(result, Success) and result.seat not in booked:
             return f"{node} reports success, but {result.seat} is not booked on disk"
@@ -38,7 +40,7 @@ def success(view: View) -> str | None:
     failure="False failure",
 )
 def failure(view: View) -> str | None:
-    booked = _booked_seats(view)
+    booked = _booked_seats(ever_written(view, SERVER))
     for node, result in view.decisions:
         if isinstance(result, Failure) and result.seat in booked:
             return f"{node} reports failure, but {result.seat} is booked"
@@ -47,7 +49,7 @@ def failure(view: View) -> str | None:
 
 @invariant("ONCE", "no seat is booked twice", failure="Double booking")
 def once(view: View) -> str | None:
-    booked = _booked_seats(view)
+    booked = _booked_seats(ever_written(view, SERVER))
     double_booked = {seat for seat in booked if booked.count(seat) > 1}
     if not double_booked:
         return None

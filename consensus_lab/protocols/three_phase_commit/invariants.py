@@ -10,7 +10,7 @@ The variant with quorums gives up NONBLOCKING, and keeps the others in a partiti
 
 from __future__ import annotations
 
-from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.kernel import Address, View, ever_written, invariant
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.reading import first_decision, running
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
@@ -66,9 +66,9 @@ def funded(view: View) -> str | None:
 
 
 def _first_emptied_account(view: View) -> Address | None:
-    """Return the first node that has a withdrawal on its disk, or None."""
+    """Return the first node that has ever written a withdrawal, or None."""
     for address in view.cast.addresses:
-        if Withdraw() in view.journal(address):
+        if Withdraw() in ever_written(view, address):
             return address
     return None
 

@@ -6,23 +6,23 @@ which SQL defines its isolation levels, and the last one forbids the lost update
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import combinations
 
-from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.kernel import Address, View, ever_written, invariant
 from consensus_lab.protocols.reading import each_running, running
 from consensus_lab.protocols.transactions.client import Client
-from consensus_lab.protocols.transactions.messages import Write
+from consensus_lab.protocols.transactions.messages import Changes, Write
 from consensus_lab.protocols.transactions.store import OPENING, Store
 
 
-def on_disk(view: View) -> set[tuple[str, int]]:
-    """Return every pair of an account and a balance that was ever committed.
+def committed_in(records: Iterable[Changes]) -> set[tuple[str, int]]:
+    """Return every pair of an account and a balance that these records commit.
 
     The programs write each balance only once, so such a pair identifies one write.
     """
     committed = set(OPENING)  # the balances with which the store begins
-    for record in view.journal("store"):
+    for record in records:
         committed.update(record.balances)
     return committed
 
@@ -44,16 +44,22 @@ def _balances_read_by(client: Client) -> Iterator[tuple[str, int]]:
     "all of them once it has committed",
     failure="Missing writes",
 )
-@each_running(Client)
-def whole(view: View, me: Address, client: Client) -> str | None:
-    """Count how many of a transaction's writes are on the store's disk."""
-    writes = {(write.account, write.balance) for write in _writes_of(client)}
-    kept = writes & on_disk(view)
-    if kept == writes:
-        return None
-    # Some writes are missing. That is fine only if all are, before the commit.
-    if kept or client.outcome == "committed":
-        return f"the disk has {len(kept)} of the {len(writes)} writes of {me}"
+def whole(view: View) -> str | None:
+    """Look for each transaction's writes on the store's disk.
+
+    A client that crashes forgets its transaction, so the store's own commits count too.
+    """
+    on_disk = committed_in(view.journal("store"))
+    for me, client in running(view, Client).items():
+        writes = {(write.account, write.balance) for write in _writes_of(client)}
+        kept = writes & on_disk
+        # Writes may be missing only if all are, before the commit.
+        if kept != writes and (kept or client.outcome == "committed"):
+            return f"the disk has {len(kept)} of the {len(writes)} writes of {me}"
+    lost = committed_in(ever_written(view, "store")) - on_disk
+    if lost:
+        account, balance = min(lost)
+        return f"the disk has lost the committed balance {balance} of {account}"
     return None
 
 
@@ -62,8 +68,9 @@ def whole(view: View, me: Address, client: Client) -> str | None:
 )
 @each_running(Client)
 def no_dirty_read(view: View, me: Address, client: Client) -> str | None:
+    committed = committed_in(ever_written(view, "store"))
     for account, balance in _balances_read_by(client):
-        if (account, balance) not in on_disk(view):
+        if (account, balance) not in committed:
             return f"{me} read {balance} for {account}, which is not committed"
     return None
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import cast
 
-from consensus_lab.kernel import Address, View
+from consensus_lab.kernel import Address, View, ever_written
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, Thought
 from consensus_lab.protocols.raft import messages as m
@@ -130,7 +130,7 @@ def _is_conflict_at_stake(server: Server, index: int, committed: m.Entry) -> boo
 def _has_ever_stored(view: View, server: Address, index: int, entry: m.Entry) -> bool:
     return any(
         (index, entry) in enumerate(record.entries, record.index)
-        for record in view.journal(server)
+        for record in ever_written(view, server)
         if isinstance(record, m.LogRecord)
     )
 

@@ -16,6 +16,7 @@ from dataclasses import replace
 
 from consensus_lab.check.wrong_variants import TIMEOUT, RefutingSearch, wrong
 from consensus_lab.kernel import Context, Recovered, View, invariant
+from consensus_lab.protocols.reading import ever_recorded
 from consensus_lab.protocols.three_phase_commit.coordinator import (
     PREACKS_WITHIN,
     Coordinator,
@@ -60,7 +61,7 @@ def acknowledged_is_written(view: View) -> str | None:
     if not isinstance(coordinator, Coordinator):
         return None  # it is down
     for address in sorted(coordinator.prepared):
-        if not any(isinstance(record, PreCommit) for record in view.journal(address)):
+        if not ever_recorded(view, address, PreCommit):
             return f"{address} has acknowledged PreCommit, but does not have it on disk"
     return None
 

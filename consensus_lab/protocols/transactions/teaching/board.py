@@ -10,7 +10,7 @@ import re
 from collections.abc import Iterable
 from itertools import permutations
 
-from consensus_lab.kernel import Address, Process, View
+from consensus_lab.kernel import Address, Process, View, ever_written
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import (
@@ -30,7 +30,7 @@ from consensus_lab.protocols.transactions.client import (
     Add,
     Client,
 )
-from consensus_lab.protocols.transactions.invariants import INVARIANTS, on_disk
+from consensus_lab.protocols.transactions.invariants import INVARIANTS, committed_in
 from consensus_lab.protocols.transactions.store import EVERY_ACCOUNT, OPENING, Store
 from consensus_lab.protocols.transactions.teaching.words import captions
 from consensus_lab.protocols.transactions.teaching.words.messages import (
@@ -171,7 +171,7 @@ def _reads_chip(view: View, client: Client) -> Chip:
     *earlier, latest = answers
     label = tr("was {answers}", answers=", ".join(earlier)) if earlier else ""
     query, balances = client.seen[-1]
-    if not on_disk(view).issuperset(balances):
+    if not committed_in(ever_written(view, "store")).issuperset(balances):
         return Chip(latest, "red", "dashed", label=label or tr("not final"))
     if any(asked == query and found != balances for asked, found in client.seen):
         return Chip(tr("now {answer}", answer=latest), "red", "dashed", label=label)

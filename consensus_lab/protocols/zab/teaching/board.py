@@ -82,7 +82,12 @@ say = captions.say
 reaction = thoughts.reaction
 reason_of_sender = synchronization.reason_of_sender
 plain_witness = alarms.plain_witness
-WORDING = Wording(of_results=captions.results, of_record=captions.record_name)
+WORDING = Wording(
+    of_results=captions.results,
+    of_record=captions.record_name,
+    waiting_clients=captions.waiting_clients,
+    of_answer=captions.lost_connection,
+)
 
 Peers = Mapping[Address, Peer]
 ColumnKey = tuple[float, int]

@@ -4,8 +4,13 @@ from __future__ import annotations
 
 from itertools import pairwise
 
-from consensus_lab.kernel import View, invariant
-from consensus_lab.protocols.zab.invariants import disks, initial_peers, peers
+from consensus_lab.kernel import Address, View, invariant
+from consensus_lab.protocols.zab.invariants import (
+    all_disks_of,
+    disks,
+    initial_peers,
+    peers,
+)
 from consensus_lab.protocols.zab.messages import State, ZabState
 
 
@@ -67,7 +72,9 @@ def entered_is_accepted(view: View) -> str | None:
     for address, peer in initial_peers(view).items():
         current = all_disks[address].current
         accepted = [
-            name for name, disk in all_disks.items() if disk.accepted >= current
+            name
+            for name in all_disks
+            if any(disk.accepted >= current for disk in all_disks_of(view, name))
         ]
         if not peer.quorum.reached(accepted):
             return (
@@ -77,14 +84,19 @@ def entered_is_accepted(view: View) -> str | None:
     return None
 
 
+def _latest_epoch(view: View, server: Address) -> int:
+    """The highest currentEpoch on a server's disk, or on one that it has lost."""
+    return max(disk.current for disk in all_disks_of(view, server))
+
+
 @invariant(
     "Entered", "a server serves only in an epoch that a quorum has entered on disk"
 )
 def who_serves_is_supported(view: View) -> str | None:
-    all_disks = disks(view)
+    servers = initial_peers(view)
     for address, peer in peers(view).items():
         epoch = peer.current_epoch
-        entered = [name for name, disk in all_disks.items() if disk.current >= epoch]
+        entered = [name for name in servers if _latest_epoch(view, name) >= epoch]
         if peer.zab_state is ZabState.BROADCAST and not peer.quorum.reached(entered):
             names = ", ".join(entered) or "nobody"
             return f"{address} serves in epoch {epoch}, which only {names} has entered"
@@ -97,10 +109,10 @@ def who_serves_is_supported(view: View) -> str | None:
     "the follower has that epoch on disk",
 )
 def counted_has_entered(view: View) -> str | None:
-    all_disks = disks(view)
     for address, peer in peers(view).items():
         for follower in sorted(peer.entered):
-            if all_disks[follower].current < peer.epoch and peer.state is State.LEADING:
+            is_behind = _latest_epoch(view, follower) < peer.epoch
+            if is_behind and peer.state is State.LEADING:
                 return (
                     f"{address} counts {follower} as being in epoch {peer.epoch}, "
                     "which is not on its disk"

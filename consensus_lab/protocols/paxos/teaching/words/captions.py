@@ -329,14 +329,6 @@ def newly_chosen(
     `before` and `after` are that list at the beginning and at the end of the round.
     """
     values_before = [proposal.value for proposal in before]
-    values_after = [proposal.value for proposal in after]
-    for value in values_before:
-        if value not in values_after:
-            yield fact(
-                "The disks no longer show that {value} was chosen.",
-                RESULT,
-                value=brief(value),
-            )
     new_values: list[object] = []
     for proposal in after:
         if proposal not in before and proposal.value not in new_values:

@@ -338,6 +338,23 @@ def _waiting_reads(server: Peer | None) -> set[tuple[int, int]]:
     return reads
 
 
+def waiting_clients(view: View) -> list[Address]:
+    """The servers that have a request which they have not answered yet."""
+    peers = running(view, Peer)
+    return [name for name, peer in peers.items() if peer.waiting or peer.unanswered]
+
+
+def lost_connection(server: Address, answer: object) -> Iterator[Fact]:
+    """Say so if this answer leaves a client without a result."""
+    if isinstance(answer, m.ConnectionLoss):
+        yield fact(
+            "The {who:client|clients} of {who} "
+            "{who:loses its connection|lose their connections}: outcome unknown.",
+            RESULT,
+            who=server,
+        )
+
+
 # -- the messages of a round -----------------------------------------------------------
 
 
