@@ -49,7 +49,11 @@ class Replayed:
     printed: dict[int, str] = field(default_factory=dict)  # what rules have printed, by step number; 0 is the start
 
     def violations(self) -> Iterator[Violation]:
-        """Yield the violated invariants at the start and after each step.
+        """Yield the violated invariants at the start and after each step."""
+        return (violation for _, violation in self.violations_by_step())
+
+    def violations_by_step(self) -> Iterator[tuple[int, Violation]]:
+        """Like `violations`, but each with the index of the step that led to it, or -1 for the start.
 
         The trace of a run that made no progress ends with many steps in which nothing is achieved. Of those we check
         only the last world.
@@ -59,12 +63,13 @@ class Replayed:
             steps_before_stall = sum(line.number < stall_lines[0].number for line in self.record.lines)
         else:
             steps_before_stall = len(self.trace)
-        worlds = [self.start, *(step.world for step in self.trace[:steps_before_stall])]
+        worlds = {-1: self.start} | {index: step.world for index, step in enumerate(self.trace[:steps_before_stall])}
         if len(self.trace) > steps_before_stall:
-            worlds.append(self.trace[-1].world)
+            worlds[len(self.trace) - 1] = self.trace[-1].world
         checker = InvariantChecker(self.start.cast)
-        for world in worlds:
-            yield from checker.violations(world)
+        for index, world in worlds.items():
+            for violation in checker.violations(world):
+                yield index, violation
 
     @property
     def change(self) -> str | None:

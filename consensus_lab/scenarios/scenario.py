@@ -21,6 +21,7 @@ from consensus_lab.kernel.trace import Header, header_for
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.migrations import late_lock
+from consensus_lab.migrations.todays_disks import LAST_WITH_TODAYS_DISKS, expects_false_alarm, unnoticed
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.claims import BadClaim
 from consensus_lab.scenarios.narration import Fold, Poll
@@ -31,7 +32,7 @@ from consensus_lab.scenarios.plugins.catalogue import (
     scenario_path,
     words_of,
 )
-from consensus_lab.scenarios.releases import current_release, defaults_in, read_release
+from consensus_lab.scenarios.releases import current_release, defaults_in, read_release, release_number
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_errors import ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
@@ -111,7 +112,9 @@ class Scenario:
         wrong.
         """
         with rule_limit():
-            performance = self._perform(Stage(self.cast, self.picker(seed), self.words, most))
+            # The earliest saved runs name no release.
+            excuses = expects_false_alarm if self._knows_only_todays_disks or not self.release else None
+            performance = self._perform(Stage(self.cast, self.picker(seed), self.words, most, excuses=excuses))
             if not isinstance(performance.error, AssertionError):
                 return performance
             with_late_lock = self._with_the_late_lock(seed, most)
@@ -120,6 +123,11 @@ class Scenario:
         if may_guess and not self.release:
             return with_late_lock
         return replace(performance, failure=f"{performance.failure}. {late_lock.LATE_LOCK}")
+
+    @property
+    def _knows_only_todays_disks(self) -> bool:
+        """Whether the story names a release whose invariants read nothing of a lost disk."""
+        return bool(self.release) and release_number(self.release) <= release_number(LAST_WITH_TODAYS_DISKS)
 
     def _with_the_late_lock(self, seed: int | None, most: int) -> Performance | None:
         """Run the story with three-phase commit as release 0.4.0 had it. None if that does not apply, or the script
@@ -148,13 +156,14 @@ class Scenario:
         self, stage: Stage, failure: str | None = None, error: BaseException | None = None
     ) -> Performance:
         """Collect what has happened on the stage so far."""
+        excused = unnoticed(stage.violations, stage.steps) if self._knows_only_todays_disks else set()
         return Performance(
             scenario=self,
             start=stage.start,
             trace=stage.trace,
             captions=stage.captions,
             violations=tuple(stage.violations),
-            announced=frozenset(stage.announced),
+            announced=frozenset(stage.announced | excused),
             header=header_for(self.cast, self.name, stage.picker),
             failure=failure,
             error=error,

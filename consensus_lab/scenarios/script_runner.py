@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 from consensus_lab.kernel import Cast, Violation
@@ -56,6 +57,7 @@ class Stage:
     most: int = MOST_STEPS  # the most steps of a `run` without a count
     # A `run` fails if more messages than this are in flight. Each step looks at all of them, so it would get very slow.
     most_in_flight: int | None = None
+    excuses: Callable[[Claim, World], bool] | None = None  # for an old story: whether an unmet claim was true then
 
     def __post_init__(self) -> None:
         self.start = switched_on(self.cast)
@@ -235,7 +237,7 @@ class Stage:
             claim = read_claim(claim)
         if claim.text.startswith("violated "):  # the script expects this violation, so note that it is no surprise
             self.announced.add(claim.text.removeprefix("violated ").strip())
-        if not claim.holds(self.world):
+        if not claim.holds(self.world) and not (self.excuses and self.excuses(claim, self.world)):
             found = claim.found(self.world)
             raise Unmet(f"expected {claim.text}, but {found}", claim.text, found)
 

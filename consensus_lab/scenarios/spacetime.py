@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import inspect
 import json
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
@@ -21,6 +21,7 @@ from consensus_lab.presentation.labels import key_values, readable
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import Deliver, World, WorldStep
 from consensus_lab.sim.choice import content_of
+from consensus_lab.sim.failures import Failure, Failures
 from consensus_lab.sim.network import Envelope
 
 
@@ -67,7 +68,7 @@ class SpaceTime:
         """Append the row of one step. Its arrows are found by comparing the messages in flight with those before."""
         index = len(self.rows)
         choice = step.choice
-        envelopes = {envelope.serial: envelope for envelope in step.world.network.flight}
+        envelopes = {envelope.serial: envelope for envelope in step.world.network.undelivered}
 
         ended = tuple(arrow for serial, arrow in self._in_flight.items() if serial not in envelopes)
         for arrow in ended:
@@ -145,11 +146,25 @@ def export(performance: Performance, write: Write = readable) -> dict[str, Any]:
         "start": {node: _state_json(start, node, write) for node in start.machines},
         "sent": sent_at_start,
         "violations": violations_by_step.get(-1, []),  # The index -1 is the state before the first step.
+        "failures": failures_json(_failures_of(performance)),
         "frames": frames,
         "questions": [{"after": after} | poll.as_data() for after, poll in sorted(performance.polls.items())],
         "closing": list(performance.captions.get(len(performance.trace), [])),
         "invariants": [{"name": claim.name, "sentence": claim.sentence} for claim in start.cast.invariants],
     }
+
+
+def _failures_of(performance: Performance) -> list[Failure]:
+    if not performance.violations:
+        return []
+    first_index = min(index for index, _ in performance.violations)
+    sound = performance.trace[: max(first_index, 0)]
+    return Failures().up_to(performance.start, performance.trace, len(performance.trace), sound)
+
+
+def failures_json(failures: Iterable[Failure]) -> list[dict[str, Any]]:
+    """Each invariant that has failed, with the steps at which it fails, holds again, fails again, and so on."""
+    return [{"witness": str(failure.violation), "changes": list(failure.changes)} for failure in failures]
 
 
 def _remembering(write: Write) -> Write:

@@ -58,5 +58,7 @@ def test_a_generated_protocol_passes_its_tests(name, tmp_path):
 
 def test_a_descriptor_with_a_retired_key_still_opens(tmp_path):
     file = tmp_path / "protocol.toml"
-    file.write_text('name = "mine"\nproblems_of_edition_1.paxos = ["teaching:thing"]\n', "utf-8")
+    file.write_text(
+        'name = "mine"\nproblems_of_edition_1.paxos = ["teaching:thing"]\nalarm.by_disks = ["A"]\n', "utf-8"
+    )
     assert descriptor.read(file).name == "mine"

@@ -14,6 +14,7 @@ from consensus_lab.scenarios.plugins.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import Submit, World
+from consensus_lab.sim.failures import Failures
 
 HEADINGS = ("Protocol", "Decided", "Blocked", "Down", "Broken", "Messages", "Delays", "Forced writes")
 
@@ -129,7 +130,14 @@ def judge(run: ContrastRun) -> Result:
     request_receivers = [step.choice.to for step in run.steps if isinstance(step.choice, Submit)]
     # Only for such a run does the textbook's formula give the cost.
     priced = is_undisturbed and world.at_rest and request_receivers == [run.leader]
-    return Result(player, run.leader, decided, blocked, down, cost, priced, world.violations())
+    return Result(player, run.leader, decided, blocked, down, cost, priced, _violations(run))
+
+
+def _violations(run: ContrastRun) -> tuple[Violation, ...]:
+    """The first violation of each invariant since the request. Before that, an invariant would miss its result."""
+    first = next((index for index, step in enumerate(run.steps) if isinstance(step.choice, Submit)), None)
+    start, steps = (run.start, run.steps) if first is None else (run.steps[first].world, run.steps[first + 1 :])
+    return tuple(failure.violation for failure in Failures().up_to(start, steps, len(steps)))
 
 
 def _answered_clients(world: World, player: Player) -> set[Address] | None:

@@ -193,11 +193,6 @@ class Alarm:
     ranks: Mapping[str, int] = field(default_factory=dict)
     # Invariants that are only steps in the proof of another one. After another violation, the alarm merely names them.
     lemmas: Texts = ()
-    # Invariants that look for votes on the disks. After a disk is wiped, their usual headline would deny a vote that
-    # was really cast, so the alarm blames the lost disk instead.
-    by_disks: Texts = ()
-    # Invariants that the alarm ignores after a disk is wiped, because it may have held the only record of a commit.
-    need_disks: Texts = ()
 
 
 @dataclass(frozen=True)
