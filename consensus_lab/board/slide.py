@@ -141,6 +141,7 @@ class Scene:
     repairs: frozenset[tuple[Address, Address]] = frozenset()  # the links that were cut until this round
     resets: frozenset[tuple[Address, Address]] = frozenset()  # the connections that broke in this round
     crashed_leaders: frozenset[Address] = frozenset()  # the nodes that were leading until they crashed in this round
+    past_alarm: str = ""  # while no invariant is violated: the sentence about those that were, earlier in the run
     has_old_alarm: bool = False  # the round before had the same alarm, and this round is about something else
     warns_of_variant: bool = False  # the variant is harmful, and not merely simplified or different
 
@@ -148,7 +149,14 @@ class Scene:
     def drawn_alarm(self) -> str:
         """The words of the alarm. All of them stand only among the details."""
         words = self.brief_alarm if self.alarm and self.brief_alarm and not self.details else self.alarm
-        return tr("As before: {alarm}", alarm=words) if words and self.has_old_alarm else words
+        if not words:
+            return self.past_alarm
+        return tr("As before: {alarm}", alarm=words) if self.has_old_alarm else words
+
+    @property
+    def has_loud_alarm(self) -> bool:
+        """Whether the alarm is news, and so gets a banner."""
+        return bool(self.alarm) and not self.has_old_alarm
 
     @property
     def drawn_resets(self) -> list[tuple[Address, Address]]:

@@ -100,7 +100,7 @@ def print_replay(record: Record, replayed: Replayed, *, quiet: bool, show_all: b
         is_trace_of_failure = bool(record.failed.claim)  # then each step also shows the fields that it has changed
         print_steps(shown_steps, captions_of(replayed), replayed.printed, fields=is_trace_of_failure)
         print_later_output(replayed.printed, len(shown_steps), show_all)
-    print_result(replayed.start, replayed.trace, replayed.violations())
+    print_result(replayed.start, replayed.trace, replayed.violations_by_step())
 
     # A recording of real servers may lack some events, and then ends with a caption that says so. Print that caption,
     # or the user would take this result for that of the whole run.

@@ -24,6 +24,7 @@ from consensus_lab.scenarios.costs import measure, with_the_start
 from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.coverage import LEGEND, Coverage
+from consensus_lab.sim.failures import history_in_words
 
 INDENT = " " * 15
 """The details of a step begin below its text, after the columns for its number and its time."""
@@ -133,8 +134,11 @@ def _wrapped(text: str, indent: str) -> str:
     return textwrap.fill(text, width, initial_indent=indent, subsequent_indent=indent)
 
 
-def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[Violation]) -> None:
-    """Print what each node decided, which invariants held, and the cost. `violations` come in order of time."""
+def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[tuple[int, Violation]]) -> None:
+    """Print what each node decided, which invariants held, and the cost.
+
+    `violations` come in order of time, each with the index of the step that led to it.
+    """
     world = steps[-1].world if steps else start
     service = world.cast.service
     click.echo()
@@ -144,12 +148,14 @@ def print_result(start: World, steps: Sequence[WorldStep], violations: Iterable[
         _print_answers(world, service, steps)
     click.echo()
 
-    first_violations: dict[str, Violation] = {}  # by the name of the invariant
-    for violation in violations:
-        first_violations.setdefault(violation.invariant.name, violation)
+    first_violations: dict[str, tuple[int, Violation]] = {}  # by the name of the invariant
+    for index, violation in violations:
+        first_violations.setdefault(violation.invariant.name, (index, violation))
     for invariant in world.cast.invariants:
         if invariant.name in first_violations:
-            click.echo(f"  ✗ {first_violations[invariant.name].in_words}")
+            index, violation = first_violations[invariant.name]
+            click.echo(f"  ✗ {violation.in_words}")
+            click.echo(f"    {history_in_words(index + 1, holds_now=not world.violations((invariant,)))}")
         else:
             click.echo(f"  ✓ {invariant.in_words}")
     if first_violations and service is not None:

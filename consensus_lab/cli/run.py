@@ -140,7 +140,7 @@ def command(
 def print_ending(performance: Performance, interruption: str | None) -> None:
     """Print the result. Exit if the script has a mistake, or if the user has interrupted it."""
     refuse_bad_script(performance)
-    print_result(performance.start, performance.trace, (violation for _, violation in performance.violations))
+    print_result(performance.start, performance.trace, performance.violations)
     if interruption:
         fail(interruption, ExitCode.INTERRUPTED)
 

@@ -912,7 +912,8 @@ class SteppingApp(KeysInOrder):
     def action_claims(self) -> None:
         from consensus_lab.tui.screens.reports import invariants_dialog
 
-        self.push_screen(invariants_dialog(self.in_sight.world, self.colours))
+        failures = self.session.failures if self.board is None else self.rounds.deck.failures(self.rounds.at)
+        self.push_screen(invariants_dialog(self.in_sight.world, failures, self.colours))
 
     def action_coverage(self) -> None:
         from consensus_lab.tui.screens.reports import coverage_dialog

@@ -12,7 +12,7 @@ from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.what_if import what_if
 from consensus_lab.tui.opening import open_session
 from tests.board.what_if.every_fault import branch_at, inject
-from tests.board.what_if.test_branches import branch, gone_on
+from tests.board.what_if.test_branches import END, branch, gone_on
 
 
 def free(name, *script, **cast):
@@ -162,9 +162,9 @@ def test_an_arrow_names_the_proposals_that_it_carries():
 
 
 def test_a_second_violation_has_a_headline_of_its_own():
-    """The name AC3 alone would deny the yes that the caption tells of."""
-    deck = free("two-phase-commit", 2, "crash p1", "wipe p1", "recover p1", 4)
-    assert "but p1's disk holds no yes vote (Prepared) [AC3]." in deck.scene(deck.last).alarm
+    """With its name alone, a reader would take it to have the same cause as the first."""
+    deck = branch("raft/any-log-wins", END, rounds=0)
+    assert "s3 applies B at index 1, where s1 applied A [StateMachineSafety]." in deck.scene(deck.last).alarm
 
 
 def test_no_message_is_drawn_on_its_way_over_a_cut_link():

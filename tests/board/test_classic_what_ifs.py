@@ -76,7 +76,7 @@ def test_a_leader_that_wakes_up_is_not_shown_with_its_old_lease():
 
 def test_a_lost_disk_does_not_make_an_earlier_read_dirty():
     deck = free("transactions", "pause t2", 12, "resume t2", 8, "crash store", "wipe store")
-    assert len(deck.world(deck.last).violations()) == 2
+    assert [violation.invariant.name for violation in deck.world(deck.last).violations()] == ["WHOLE"]
     alarm = deck.scene(deck.last).alarm
     assert alarm.startswith("✗ Missing writes: the disk has 0 of the 2 writes of t1. This violates WHOLE (")
     assert alarm.endswith("). The protocol does not tolerate a lost disk.")
@@ -94,7 +94,6 @@ def test_a_counted_yes_does_not_become_a_no_with_a_lost_disk():
     ("name", "script", "words"),
     [
         ("paxos", [1, "partition a2 | a1 a3 p1 p2 l1", 5], "p1 receives the earlier promises"),
-        ("paxos", [10, "crash a1", "wipe a1", "crash a2", "wipe a2"], "no longer show that blue was chosen"),
         ("voting", [2, "duplicate p1 -> a2 Accept", 4], "not count a vote twice"),
         ("copies", [3, "pause right", 2, "resume right", 6], "ignores a late answer"),
         ("three-phase-commit", [1, "pause p2", 4, "resume p2", 2], "was sent before the coordinator decided"),

@@ -39,6 +39,7 @@ from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,
     ROOM,
+    USUAL,
     WHAT,
     WHO,
     Arrival,
@@ -63,6 +64,7 @@ from consensus_lab.sim.faults import (
     Drop,
     Heal,
     InterruptedSending,
+    Pause,
     Recover,
     Resume,
     Wipe,
@@ -135,30 +137,31 @@ def caption(
 
     earlier_steps = steps[: numbers[0]] if round_.on_branch else None
     fault_facts = _fault_facts(shown_steps, earlier_steps, write_record)
-    facts = [*fault_facts, *_duplicate_facts(arrival_steps)]
 
-    phase = round_.kind if round_.is_phase else ""
-    whole_sentence = text_of(say, _event(arrivals, before, after, phase)) if arrivals else None
+    whole_sentence = text_of(say, _event(arrivals, before, after, round_)) if arrivals else None
     if whole_sentence:
         # The sentence is finished and translated, so it becomes the only value of a fact that adds no words.
-        facts.append(Fact("{text}", parts=("", "", ""), values=(("text", whole_sentence),), weight=RESULT))
+        facts = [Fact("{text}", parts=("", "", ""), values=(("text", whole_sentence),), weight=RESULT)]
     else:
-        facts += _arrival_facts(arrivals, arrival_steps, wording, with_general_words=bool(round_.shown))
+        facts = _arrival_facts(arrivals, arrival_steps, wording, with_general_words=bool(round_.shown))
         if round_.on_branch and not after.cast.groups:  # a heartbeat within a group would only distract
             facts += _heartbeat_facts(steps[number] for number in round_.numbers if number not in numbers)
         facts += _facts_from(wording.of_results or _decision_facts, before, after)
         facts += changed_field_facts(arrivals) if wording.tells_fields else ()
 
+    if round_.on_branch:
+        facts += _client_facts(wording, before, after)
+    facts = [*fault_facts, *_with_duplicates(facts, arrival_steps, has_decision=bool(new_decisions(before, after)))]
+
     stopped_sender_facts = list(_stopped_sender_facts(arrivals, before))
     remarks: list[Fact] = []  # they explain where a message comes from
     if round_.on_branch:
-        remarks += _old_message_facts(numbers, steps, before)
         # A message from a crashed or paused node is puzzling, and on a branch no author's narration explains it. So
         # we give our explanation the highest weight, which keeps it from being dropped.
-        remarks += [remark._replace(weight=RESULT) for remark in stopped_sender_facts]
+        explanations = [remark._replace(weight=RESULT) for remark in stopped_sender_facts]
+        remarks = [*_old_message_facts(numbers, steps, before), *explanations]
         stopped_sender_facts = []
-    facts += remarks
-    facts += _unfinished_write_facts(shown_steps, after, write_record)
+    facts += [*remarks, *_unfinished_write_facts(shown_steps, after, write_record)]
 
     losses = _loss_facts_that_fit(shown_steps, arrivals, after, beside=facts)
     return _caption_of([*facts, *stopped_sender_facts, *losses], fault_facts[:1], remarks)
@@ -303,7 +306,7 @@ def _arrival(shown_step: _ShownStep, round_start: World, round_end: World) -> Ar
     )
 
 
-def _event(arrivals: Sequence[Arrival], before: World, after: World, phase: str) -> Event:
+def _event(arrivals: Sequence[Arrival], before: World, after: World, round_: Round) -> Event:
     """Describe a whole round, as a protocol's `say` needs it."""
     deliveries = tuple(Delivery(arrival.sender, arrival.to, arrival.message, arrival.refusal) for arrival in arrivals)
     message = deliveries[0].message
@@ -311,7 +314,30 @@ def _event(arrivals: Sequence[Arrival], before: World, after: World, phase: str)
     position = {node: index for index, node in enumerate((CLIENT, *after.cast.addresses))}
     senders = sorted({delivery.sender for delivery in of_same_class}, key=lambda node: position[node])
     receivers = sorted({delivery.to for delivery in of_same_class}, key=lambda node: position[node])
+    phase = round_.kind if round_.is_phase else ""
     return Event(message, Names(senders), Names(receivers), deliveries, before, after, phase, tuple(arrivals))
+
+
+# -- the clients -------------------------------------------------------------------------------------------------------
+
+
+def _client_facts(wording: Wording, before: World, after: World) -> list[Fact]:
+    """Say which clients are left without a result between two worlds, because their node has crashed or given up."""
+    facts = []
+    for node in nodes_with_waiting_clients(wording, before):
+        if not after.machines[node].up:
+            words = "The {who:client|clients} of {who} {who:loses its connection|lose their connections}, unanswered."
+            facts.append(fact(words, RESULT, who=node))
+    for answer in after.answers[len(before.answers) :]:
+        facts += _facts_from(wording.of_answer, answer.sender, answer.message)
+    return facts
+
+
+def nodes_with_waiting_clients(wording: Wording, world: World) -> list[Address]:
+    try:
+        return list(wording.waiting_clients(world)) if wording.waiting_clients else []
+    except FAILURES:
+        return []
 
 
 # -- what arrives ------------------------------------------------------------------------------------------------------
@@ -411,6 +437,14 @@ def _decision_facts(before: View, after: View) -> Iterator[Fact]:
             yield fact("{who} {who:decides|decide} {what}.", RESULT, who=node, what=message_text(value))
         else:
             yield fact("{who} {who:makes|make} {count} decisions.", who=node, count=counts[node])
+
+
+def _with_duplicates(facts: list[Fact], arriving: Sequence[_ShownStep], has_decision: bool) -> list[Fact]:
+    """Add the duplicates to a round's facts. They come first, unless that could crowd out a decision."""
+    duplicates = _duplicate_facts(arriving)
+    if has_decision:
+        return [*facts, *(duplicate._replace(weight=USUAL) for duplicate in duplicates)]
+    return [*duplicates, *facts]
 
 
 def _duplicate_facts(arriving: Sequence[_ShownStep]) -> Iterator[Fact]:
@@ -584,6 +618,9 @@ def _fault_facts(
             facts.append(_restart_fact(fault.node, world_before[fault], on_branch=earlier_steps is not None))
         elif isinstance(fault, InterruptedSending):
             facts += _interrupted_sending_facts(fault, world_before[fault])
+        elif isinstance(fault, Pause) and fault.holding:
+            facts.append(event(fault))
+            facts.append(fact("The last messages of {who} have not left yet.", who=fault.node))
         elif isinstance(fault, Wipe) and Crash(fault.node) not in faults:
             wiped = "{who} {who:has|have} crashed, and {who:loses its disk|lose their disks}."
             facts.append(fact(wiped, who=fault.node))
@@ -626,9 +663,9 @@ def _same_link_faults_before(fault: Choice, earlier_steps: Sequence[WorldStep]) 
 
 
 def _restart_fact(node: Address, before: World, on_branch: bool) -> Fact:
-    """Say that a node restarts. If the viewer has caused that (`on_branch`), also say if its disk is empty."""
+    """Say that a node restarts, and whether its disk is empty if it was lost or the viewer steers (`on_branch`)."""
     has_empty_disk = not before.journal(node) and not _began_with_data(before, node)
-    if (on_branch and has_empty_disk) or starts_afresh(before, node):
+    if ((on_branch or before.lost_disks(node)) and has_empty_disk) or starts_afresh(before, node):
         return fact("{who} {who:restarts|restart} in {who:its|their} initial state.", who=node)
     return fact("{who} {who:restarts|restart} with the state on {who:its disk|their disks}.", who=node)
 

@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Iterator, Sequence
-from itertools import pairwise
+from collections.abc import Callable, Iterator, Sequence
 from math import inf
 from typing import NamedTuple
 
@@ -12,11 +11,12 @@ from consensus_lab.board.branch_rounds import TOGETHER
 from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Cast, Violation
-from consensus_lab.language.sentences import tr, translated
+from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.scenarios.free.offered import experiments_of
 from consensus_lab.scenarios.plugins.descriptor import Alarm, built_in, descriptor_of
 from consensus_lab.sim import Submit, World, WorldStep
+from consensus_lab.sim.failures import Failure
 from consensus_lab.sim.faults import Drop, Wipe
 
 
@@ -31,20 +31,8 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
         return ""
     settings = _alarm_settings(world.cast)
     violations = sorted(unsorted, key=lambda violation: settings.ranks.get(violation.invariant.name, inf))
-    # Some invariants look for evidence on the disks. After a disk is wiped, we drop those that cannot be judged any
-    # more (`need_disks`), and blame the lost disk for the others (`by_disks`).
-    disk_was_lost = _has_lost_records(past)
-    if disk_was_lost:
-        violations = [violation for violation in violations if violation.invariant.name not in settings.need_disks]
-    if not violations:
-        return ""
-
     first, *others = violations
-    if disk_was_lost and first.invariant.name in settings.by_disks:
-        why = with_articles(translated(first.witness))
-        names = tr(", ").join(violation.invariant.name for violation in violations)
-        return tr("✗ A disk was lost, which the protocol does not tolerate: {why}. [{names}]", why=why, names=names)
-    alarm = joined([f"✗ {with_articles(first.in_words)}", *_also_violated(others, settings, disk_was_lost)])
+    alarm = joined([f"✗ {with_articles(first.in_words)}", *_also_violated(others, settings)])
     if is_brief:
         witness = style_of(world.cast).plain_witness(world, first.invariant.name) or first.witness
         words = tr("{happened}.", happened=first._replace(witness=witness).headline)
@@ -61,6 +49,22 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
     return f"{alarm} {excuse}".rstrip()
 
 
+def past_alarm_of(failures: Sequence[Failure], round_of: Callable[[int], int]) -> str:
+    """Remind the viewer of the invariants that have failed, although all of them hold again. Empty if none has."""
+    if not failures:
+        return ""
+    first, *others = failures
+    reminder = tr(
+        "{name} failed at step {step}, in round {round}, and holds again now.",
+        name=first.name,
+        step=first.step,
+        round=round_of(first.step),
+    )
+    if not others:
+        return reminder
+    return joined([reminder, tr("Also violated earlier: {names}.", names=tr(", ").join(each.name for each in others))])
+
+
 def _alarm_settings(cast: Cast) -> Alarm:
     """Collect the alarm's settings from the tables `alarm` in the files protocol.toml.
 
@@ -71,25 +75,15 @@ def _alarm_settings(cast: Cast) -> Alarm:
         combined = Alarm(
             ranks={**combined.ranks, **subject.alarm.ranks},
             lemmas=combined.lemmas + subject.alarm.lemmas,
-            by_disks=combined.by_disks + subject.alarm.by_disks,
-            need_disks=combined.need_disks + subject.alarm.need_disks,
         )
     return combined
-
-
-def _has_lost_records(steps: Sequence[WorldStep]) -> bool:
-    """Whether one of these steps has wiped a disk that held records."""
-    for previous, step in pairwise(steps):
-        if isinstance(step.choice, Wipe) and previous.world.journal(step.choice.node):
-            return True
-    return False
 
 
 def _violates(world: World, invariant_name: str) -> bool:
     return invariant_name in {violation.invariant.name for violation in world.violations()}
 
 
-def _also_violated(others: list[Violation], settings: Alarm, disk_was_lost: bool) -> Iterator[str]:
+def _also_violated(others: list[Violation], settings: Alarm) -> Iterator[str]:
     """Yield the sentences about the violated invariants after the first.
 
     The second gets a headline of its own, or a reader would assume that it has the same cause as the first. For that we
@@ -99,11 +93,7 @@ def _also_violated(others: list[Violation], settings: Alarm, disk_was_lost: bool
     not_lemmas = [violation for violation in others if violation.invariant.name not in settings.lemmas]
     second = not_lemmas[0] if not_lemmas else None
     if second is not None:
-        name = second.invariant.name
-        headline = second.headline
-        if disk_was_lost and name in settings.by_disks:  # This invariant looks for votes on the disks.
-            headline = tr("Lost disk: {why}", why=translated(second.witness))
-        yield tr("{headline} [{name}].", headline=with_articles(headline), name=name)
+        yield tr("{headline} [{name}].", headline=with_articles(second.headline), name=second.invariant.name)
     remaining = [violation.invariant.name for violation in others if violation is not second]
     if remaining:
         yield tr("Also violated: {names}.", names=tr(", ").join(remaining))

@@ -180,8 +180,8 @@ class RoundEvents:
             yield event._replace(routine=event.routine or is_obvious)
 
     def _ended_envelopes(self, step_number: int) -> list[Envelope]:
-        remaining = {envelope.serial for envelope in self.world_after(step_number).network.flight}
-        flight = self.world_after(step_number - 1).network.flight
+        remaining = {envelope.serial for envelope in self.world_after(step_number).network.undelivered}
+        flight = self.world_after(step_number - 1).network.undelivered
         return [envelope for envelope in flight if envelope.serial not in remaining]
 
     def in_flight(self, at: int, is_wanted: Callable[[Envelope], bool] = lambda _: True) -> list[StillEvent]:

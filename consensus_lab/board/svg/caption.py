@@ -29,9 +29,11 @@ def caption_of_trouble(deck: Deck, at: int) -> Caption | None:
     """
     slide = deck.slide(at)
     scene = slide.scene
-    if not scene.alarm and not scene.stuck:
+    if not scene.drawn_alarm and not scene.stuck:
         return None
     headline = slide.headline or slide.sentence
+    if scene.past_alarm:
+        return Caption("", headline, joined([slide.narration or scene.stuck, scene.past_alarm]))
     if not scene.alarm:
         return Caption("", headline, slide.narration) if slide.narration else Caption("", slide.sentence, scene.stuck)
 

@@ -16,7 +16,7 @@ SENTENCE_ENDS = (".", "?", "!", "。", "\N{FULLWIDTH QUESTION MARK}", "\N{FULLWI
 
 def description(scene: Scene) -> str:
     """Describe a scene in sentences: first what concerns everybody, then each node, the body, and the messages."""
-    statements = [scene.alarm, scene.variant, cuts_in_words(scene), scene.event]
+    statements = [scene.alarm or scene.past_alarm, scene.variant, cuts_in_words(scene), scene.event]
     for side, verdict in zip(scene.sides, scene.verdicts, strict=False):
         statements.append(_about(_listed(side), [verdict.text]))
     phases = scene.board.phases

@@ -56,7 +56,7 @@ def stall_of(scene: Scene, size: Size, *, has_headline: bool) -> Piece:
 
 
 def alarm_of(scene: Scene, size: Size) -> Piece:
-    if scene.has_old_alarm:
+    if scene.drawn_alarm and not scene.has_loud_alarm:
         return text(scene.drawn_alarm, size.small, FAILURE, size.inner, align=0.5)
     words = text(scene.drawn_alarm, size.small, "ground", size.inner - 28, bold=True, align=0.5)
     if not words.height:

@@ -39,7 +39,7 @@ def news_of_network(scene: Scene, width: int, is_torn: bool) -> list[Line]:
 
 def alarm_lines(scene: Scene, width: int) -> list[Line]:
     """The banner that reports a violated invariant."""
-    is_loud = not scene.has_old_alarm
+    is_loud = scene.has_loud_alarm
     lines = []
     for text in _evenly_wrapped(scene.drawn_alarm, width - 2):
         alarm = Span(text, FAILURE, bold=is_loud, filled=is_loud)

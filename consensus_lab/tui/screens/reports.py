@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from rich.console import Console, ConsoleOptions
@@ -13,6 +13,7 @@ from consensus_lab.board.legend import WORDS
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import World
 from consensus_lab.sim.coverage import LEGEND, Coverage
+from consensus_lab.sim.failures import Failure, history_in_words
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.dialog import TextDialog
 from consensus_lab.tui.session import Session
@@ -39,21 +40,25 @@ SIGNS = (
 """The signs of the step view, each with its meaning."""
 
 
-def invariants_dialog(world: World, colours: Colours) -> TextDialog:
-    """List each invariant with whether it holds in this world. Below one that does not, say what violates it."""
-    # For each violated invariant, the sentence that says how it is violated.
-    witnesses = {violation.invariant.name: violation.headline for violation in world.violations()}
+def invariants_dialog(world: World, failures: Sequence[Failure], colours: Colours) -> TextDialog:
+    """List each invariant with whether it holds in this world, and has held in the run that has these `failures`."""
+    violations = {violation.invariant.name: violation for violation in world.violations()}
+    failures_by_name = {failure.name: failure for failure in failures}
     table = Table.grid(padding=(0, 1))
     for invariant in world.cast.invariants:
         name = Text(invariant.name, "bold")
         claim = Text(translated(invariant.sentence))
-        witness = witnesses.get(invariant.name)
-        if witness is None:
+        present = violations.get(invariant.name)
+        failure = failures_by_name.get(invariant.name)
+        violation = present or (failure.violation if failure else None)
+        if violation is None:
             table.add_row(Text("✓", colours["holds"]), name, claim)
-        else:
-            table.add_row(Text("✗", colours["violated"]), name, claim)
-            table.add_row("", "", Text(tr("violated: {witness}", witness=witness), colours["violated"]))
-    return TextDialog(tr("invariants, here and now"), table)
+            continue
+        table.add_row(Text("✗" if present else "!", colours["violated"]), name, claim)
+        table.add_row("", "", Text(tr("violated: {witness}", witness=violation.headline), colours["violated"]))
+        if failure:
+            table.add_row("", "", Text(history_in_words(failure.step, holds_now=not present), colours["violated"]))
+    return TextDialog(tr("invariants, up to here"), table)
 
 
 def coverage_dialog(session: Session) -> TextDialog:

@@ -245,7 +245,7 @@ class Diagram:
 
     def _arrows_in_line(self, event: Row, world: World, row: int, line_in_row: int) -> tuple[PassingArrow, ...]:
         """The visible arrows in one line of a row, oldest first. `world` is the state after the row's event."""
-        serials = {envelope.serial for envelope in world.network.flight}
+        serials = {envelope.serial for envelope in world.network.undelivered}
         serials |= {arrow.serial for arrow in event.ended}
         arrows = []
         for serial in sorted(serials):

@@ -35,5 +35,6 @@ def told_in_every_way(start, steps):
     yield from trail(tuple(steps))
     with redirect_stdout(io.StringIO()) as printed:
         print_steps(steps)
-        print_result(start, steps, steps[-1].world.violations() if steps else ())
+        violations = steps[-1].world.violations() if steps else ()
+        print_result(start, steps, [(len(steps) - 1, violation) for violation in violations])
     yield printed.getvalue()

@@ -10,8 +10,9 @@ from itertools import groupby
 
 import pytest
 
-from consensus_lab.board.branches import leave_story, next_round
+from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, deck_of
+from consensus_lab.board.left_alone import leave_story
 from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.board.svg import NARROW, WIDE, Size, picture, svg
 from consensus_lab.board.svg.export import Rendition, export_deck, export_rounds, slides_of

@@ -3,7 +3,7 @@
 import re
 from dataclasses import replace
 
-from consensus_lab.board.branches import leave_story, next_pick
+from consensus_lab.board.left_alone import leave_story, next_pick
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.protocols.election.invariants import leaders
 from consensus_lab.protocols.paxos.proposer import Proposer

@@ -32,8 +32,7 @@ def test_a_write_that_times_out_is_not_undone():
 )
 def test_an_alarm_does_not_deny_a_vote_that_was_lost_with_its_disk(story, at, node):
     deck = branch(story, at, f"crash {node}", f"wipe {node}", rounds=1)
-    alarms = {deck.scene(each).alarm.partition(":")[0] for each in range(deck.last + 1)}
-    assert alarms == {"", "✗ A disk was lost, which the protocol does not tolerate"}
+    assert {deck.scene(each).alarm for each in range(deck.last + 1)} == {""}
 
 
 def test_a_disagreement_after_a_lost_disk_is_still_named():

@@ -167,12 +167,20 @@ def test_a_lost_prepare_does_not_undo_the_promise_of_another_acceptor():
 
 
 def test_a_later_request_waits_for_the_messages_in_flight():
-    """The lost promise ends the story, and the picker would let the rival begin at once."""
-    model = story_at("paxos/value-adopted", 3)
-    choose(model, next(offer for offer in menus.losses(model).entries if offer.text.startswith("a1 → p1 Promise")))
+    """The crash ends the story, and the picker would let the rival begin at once."""
+    model = branch("paxos/value-adopted", 3, "crash a1", rounds=12)
+    assert {str(decision.value) for decision in model.world.decisions} == {"red"}
+
+
+@pytest.mark.parametrize(("at", "lost"), [(3, "a1 → p1 Promise"), (4, "p1 → a1 Accept")])
+def test_a_lost_message_does_not_cancel_the_storys_crash(at, lost):
+    """Without the crash, red would be chosen at once, and the loss would seem to have helped."""
+    model = story_at("paxos/value-adopted", at)
+    choose(model, next(offer for offer in menus.losses(model).entries if offer.text.startswith(lost)))
     for _ in range(12):
         model.forward()
-    assert {str(decision.value) for decision in model.world.decisions} == {"red"}
+    assert any(sentence.startswith("p1 crashes") for sentence in sentences(model.deck, at))
+    assert {str(decision.value) for decision in model.world.decisions} == {"blue"}
 
 
 @pytest.mark.parametrize(("at", "faults"), [(7, ["crash n2", "recover n2"]), (5, ["recover n3"])])

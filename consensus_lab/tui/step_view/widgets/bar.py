@@ -114,11 +114,15 @@ def _picker(session: Session) -> str:
 
 
 def _verdicts(session: Session, colours: Colours) -> tuple[Text, Text]:
-    """Name the violated invariants, or else say how many hold. Return that text in full, and in short."""
+    """Name the invariants that are or were violated, or else say how many hold. Return that in full and in short."""
     violated = sorted({violation.invariant.name for violation in session.violations})
     if violated:
         names = Text(f"✗ {' '.join(violated)}", colours["violated"])
         return names, names
+    if session.failures:
+        first = session.failures[0]
+        in_full = tr("! {name} failed at step {step}", name=first.name, step=first.step)
+        return Text(in_full, colours["violated"]), Text(f"! {first.name}", colours["violated"])
     style = colours["holds"]
     count = len(session.world.cast.invariants)
     if count == 0:
@@ -128,9 +132,6 @@ def _verdicts(session: Session, colours: Colours) -> tuple[Text, Text]:
 
 
 # -- status ------------------------------------------------------------------------------------------------------------
-
-STEPS_TO_LOOK_BACK = 300
-"""Before a run is shown as a success, so many of its last steps are searched for a violation that has passed."""
 
 
 class Status(Pane, can_focus=False):
@@ -187,11 +188,9 @@ def _goals_line(session: Session) -> tuple[str, str]:
         text = tr("goal: ") + goals if goals else ""
         return text, "text"
     # All goals are reached. But do not show success if an invariant was violated on the way, even if it holds again.
-    for step in range(max(session.cursor - STEPS_TO_LOOK_BACK, 0), session.cursor):
-        violations = session.violations_at(step)
-        if violations:
-            name = violations[0].invariant.name
-            return tr("✗ {name} was violated at step {step}", name=name, step=step), "violated"
+    if session.failures:
+        first = session.failures[0]
+        return tr("✗ {name} was violated at step {step}", name=first.name, step=first.step), "violated"
     text = f"✓ {goals}" if goals else ""
     return text, "holds"
 
