@@ -84,7 +84,11 @@ def test_every_schedule_is_checked_and_a_counterexample_plays_on_the_board_and_f
     story.do("go(0)")  # before anybody has voted
     story.find(".lab-check").click()
     story.until(lambda: "counterexample" in story.texts(".lab-branch"))
+    story.do("go(0)")
+    link_from_the_start = story.link()
     story.find(".tp-do-last").click()
+    assert story.link() == link_from_the_start, "a link has the whole counterexample"
+    assert story.find(".lab-verdict").get_dom_attribute("data-ruling") == "falsified"
     assert story.do("view") == "board"
     assert story.do("deck.rounds.at(-1).alarm")
     a_link_shows_the_changed_rule_and_runs_it_once_the_reader_agrees(story)

@@ -77,3 +77,11 @@ def test_a_wide_drawing_stays_legible_on_a_phone_and_scrolls_by_itself(browser, 
         browser.execute_script("arguments[0].scrollLeft = 50; return arguments[0].scrollLeft", it) for it in drawings
     )
     assert browser.execute_script("return document.documentElement.scrollWidth <= innerWidth")
+
+
+def test_a_figure_inside_a_fold_fits_a_phone(browser, address):
+    look(browser, width=390, height=844)
+    browser.get(f"{address}paxos.html#story-lost-disk")
+    figure = Player(browser, "lost-disk", "untouched").root.find_element(By.XPATH, "ancestor::figure").rect
+    assert 0 <= figure["x"] < figure["x"] + figure["width"] <= 390
+    assert browser.execute_script("return document.documentElement.scrollWidth") <= 390

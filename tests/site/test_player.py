@@ -160,14 +160,16 @@ def test_invariants_hold_until_one_is_refuted_and_then_the_witness_stays(player)
     assert player.text(".tp-alarm") == "✓ No invariant has been violated so far"
     player.browser.execute_script(
         """const data = structuredClone(arguments[0].story.data);
-           data.frames[2].violations.push("AC1 (all decisions are the same): refuted, p1 decided Commit(T1)");
+           data.failures.push({ witness: "p1 decided Commit(T1). This violates AC1.", changes: [3, 5] });
            arguments[0].tell(data, 0, arguments[0].deck, 0);""",
         player.root,
     )
     player.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)
     assert player.text(".tp-alarm").startswith("✓")
     player.keys(Keys.ARROW_RIGHT, Keys.ARROW_RIGHT)
-    assert player.text(".tp-alarm") == "✗ Step 3: AC1 (all decisions are the same): refuted, p1 decided Commit(T1)"
+    assert player.text(".tp-alarm") == "✗ Step 3: p1 decided Commit(T1). This violates AC1. It does not hold now."
+    player.keys(Keys.ARROW_RIGHT)
+    assert player.text(".tp-alarm") == "✗ Step 3: p1 decided Commit(T1). This violates AC1. It holds again now."
 
 
 @pytest.mark.soak(in_ci=["390-some"], covering="the crowded stories on a phone, where labels have the least room")

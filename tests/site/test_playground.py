@@ -14,7 +14,7 @@ from consensus_lab.board.legend import marks
 from consensus_lab.scenarios.scenario import load_scenario
 from tests.project.released.test_files import FOURTH
 from tests.site.conftest import look
-from tests.site.player import Figure
+from tests.site.player import Figure, in_playground
 from tests.site.test_access import RUN, SETTLE, axe  # noqa: F401
 
 pytestmark = pytest.mark.long
@@ -160,3 +160,47 @@ def test_a_bad_link_gets_a_sentence_and_starts_no_python(browser, address):
         browser.execute_script("location.hash = arguments[0]", f"board&run={run}")
         board.said(".lab-note", sentence)
     assert not browser.execute_script("return ConsensusLab.python.life")
+
+
+WORKERS_FAIL = """
+  window.RealWorker = Worker;
+  window.Worker = class { constructor() { throw new Error("no workers today"); } };
+"""
+
+
+def test_after_a_failed_start_the_button_opens_the_board_that_was_asked_for(browser, address):
+    added = browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": WORKERS_FAIL})
+    try:
+        board = visit(browser, f"{address}playground.html?board=two-phase-commit/commits")
+    finally:
+        browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)
+    board.said(".lab-note", "The simulator cannot start here")
+    browser.execute_script("window.Worker = RealWorker")
+    assert board.take_over().find("[data-node=coordinator]")
+
+
+def test_a_verdict_is_withdrawn_while_the_bounds_the_nodes_or_the_variant_are_others(browser, address):
+    look(browser, width=1440)
+    figure = in_playground(browser, address, "two-phase-commit/commits")
+
+    def prove():
+        figure.find(".lab-check").click()
+        figure.said(".lab-verdict", "proved within this bound")
+
+    def ruling():
+        return figure.find(".lab-verdict").get_dom_attribute("data-ruling")
+
+    prove()
+    bound = figure.find(".lab-schedules [type=number]")
+    bound.send_keys(Keys.ARROW_UP)
+    assert not ruling()
+    bound.send_keys(Keys.ARROW_DOWN)
+    assert ruling() == "proved"
+
+    Select(figure.find("[name=nodes]")).select_by_value("1")
+    figure.find(".lab-start").click()
+    figure.said(".lab-verdict", "Check again")
+    prove()
+    figure.do("laboratory.anew(1, ['variant=presumed-abort'])")
+    figure.said(".lab-verdict", "Check again")
+    assert not ruling()

@@ -21,11 +21,17 @@
     // Which of a round's four pictures belongs here: `Rendition` in consensus_lab/board/svg/export.py.
     get rendition() { return { size: this.size, details: Boolean(this.player.showsDetails) }; }
 
+    // The picture of the round in sight, also while the player shows its steps instead.
+    get picture() {
+      const round = this.rounds[this.player.round];
+      return pictureOf(round, this.rendition) ?? closestPicture(round, this.rendition);
+    }
+
     // `onward` says that the round before was in sight.
     show(onward = false) {
       const { round, deck, showsStill, speed } = this.player;
       const wanted = showsStill ? deck.still[this.size] : pictureOf(this.rounds[round], this.rendition);
-      const picture = wanted ?? closestPicture(this.rounds[round], this.rendition);
+      const picture = wanted ?? this.picture;
       if (wanted) this.lastRequest = null; else this.requestPicture();
       if (picture !== this.drawn || onward) {
         const before = this.field.firstElementChild;

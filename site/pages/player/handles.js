@@ -75,7 +75,12 @@
         ...now.flight.slice(0, most).map((message) => this.handle("lab-message", `${message.from} → ${message.to} ${message.label}`, of(now, message.id), heading(message))),
       ];
       if (now.flight.length > most) parts.push(lab.action("", lab.tr("{count} more", { count: now.flight.length - most }), () => { this.list(now, Infinity); this.row.children[parts.length - 1].focus(); }));
+      const focused = this.row.contains(document.activeElement) && document.activeElement;
       this.row.replaceChildren(...parts);
+      if (!focused) return;
+      // The focus goes to the new button with the same words. A message may have arrived, and then it has none.
+      const successor = parts.find((part) => part.matches("button:enabled") && part.textContent === focused.textContent);
+      if (successor) successor.focus({ preventScroll: true }); else player.focusPicture();
     }
 
     handle(className, text, offers, name) {

@@ -29,7 +29,7 @@
   }
 
   async function linkTo(laboratory) {
-    const { figure, story, edits } = laboratory, saved = await laboratory.ask({ ask: "way" });
+    const { figure, story, edits } = laboratory, saved = await laboratory.ask({ ask: "way", place: laboratory.placeToShare });
     const edition = { version: VERSION, ...laboratory.edition };
     const packed = await through(new CompressionStream("deflate-raw"), new TextEncoder().encode(JSON.stringify({ ...edition, story, edits, ...saved })));
     const text = btoa(Array.from(packed, (byte) => String.fromCharCode(byte)).join("")).replace(/\+/g, "-").replace(/\//g, "_").replace(/=+$/, "");

@@ -81,10 +81,11 @@
     // never puts to the test, such as those of a lock, so the claims that hold are not named.
     promises(position) {
       const refuted = this.story.refuted(position);
-      const holds = this.story.first ? lab.tr("No invariant has been violated since step {number}", { number: this.story.first + 1 }) : lab.tr("No invariant has been violated so far");
+      const holds = lab.tr("No invariant has been violated so far");
+      const now = (holdsAgain) => (holdsAgain ? lab.tr("It holds again now.") : lab.tr("It does not hold now."));
       this.alarm.classList.toggle("tp-refuted", refuted.length > 0);
       lab.renew(this.alarm, refuted.length
-        ? refuted.map(({ step, sentence }) => lab.element("p", "", `✗ ${lab.tr("Step {number}", { number: step })}: ${lab.tr(sentence)}`))
+        ? refuted.map(({ step, sentence, holdsAgain }) => lab.element("p", "", `✗ ${lab.tr("Step {number}", { number: step })}: ${lab.tr(sentence)} ${now(holdsAgain)}`))
         : [lab.element("p", "", this.story.data.invariants.length ? `✓ ${holds}` : "")]);
     }
 

@@ -46,10 +46,12 @@
       return [...new Set(made.filter((decision) => decision.node === node).map((decision) => decision.value))];
     }
 
-    // Everything refuted so far: {step, sentence}.
+    // Everything refuted so far, also before the first frame: {step, sentence, holdsAgain}.
     refuted(position) {
-      return this.frames.slice(0, position).flatMap((frame, index) =>
-        frame.violations.map((sentence) => ({ step: this.first + index + 1, sentence })));
+      return this.data.failures.flatMap(({ witness, changes }) => {
+        const past = changes.filter((step) => step <= this.first + position);
+        return past.length ? [{ step: past[0], sentence: witness, holdsAgain: past.length % 2 === 0 }] : [];
+      });
     }
 
     // What the step was, as one line of text.

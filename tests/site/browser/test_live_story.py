@@ -76,7 +76,8 @@ def test_a_choice_in_the_middle_begins_a_branch_and_leaves_the_story_alone(place
     at_the_end = offered(told, END)
     branch = ask("take", run=told["run"], place=place, choice="pause p1")
     assert branch["run"] != told["run"]
-    assert choices(branch)[branch["place"]["step"] - 1 :] == ["pause p1"]
+    (pause,) = choices(branch)[branch["place"]["step"] - 1 :]
+    assert pause == ("pause p1 holding coordinator:1" if "round" in place else "pause p1")
     assert offered(told, END) == at_the_end
     assert "resume it" in [offer["words"] for offer in offered(branch, {"round": branch["place"]["round"]})]
 

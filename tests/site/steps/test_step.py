@@ -90,8 +90,10 @@ def make_mistakes(newcomer, card: StepOnPage) -> None:
 
     card.write(f"{INQUIRE}    # later\n    raise NotImplementedError")
     until(lambda: Place(newcomer, ".step-rules").read("li:nth-child(2)").endswith("The library's"))
+    assert "has changed since" not in card.run()
 
     card.write("self.ask(DecisionRequest(self.tx), ctx)")
+    until(lambda: "Not written yet" in card.verdict and "The code has changed since then." in card.verdict)
     assert "The first line of the rule is missing" in card.run()
 
     # A rule that does nothing survives the story.

@@ -240,7 +240,8 @@
         this.bar.show("plain", [make("p", lab.tr("Your code has changed since it passed. Run it again."))]);
         fill(this.board);
       }
-      this.bar.box.toggleAttribute("data-old", this.bar.tone === "bad" && this.state === "untested" && stored !== this.graded);
+      // Each verdict other than a pass has a note for this case, which only `data-old` shows.
+      this.bar.box.toggleAttribute("data-old", this.state !== "failed" && stored !== this.graded && Boolean(this.bar.words.querySelector(".step-old")));
     }
 
     #showButtons() {
