@@ -62,6 +62,12 @@ def next_searches(target: str, searches: Iterable[Check]) -> list[Suggestion]:
     return suggestions
 
 
+def search_with_lost_disk(target: str) -> Suggestion | None:
+    """Suggest the protocol's search that shows the harm of a lost disk, if it has one."""
+    searches = [search for search in checks_of(target) if "--wipes" in search.options.split()]
+    return next(iter(next_searches(target, searches)), None)
+
+
 def default_search(target: str, parameters: str, cast: Cast) -> Suggestion | None:
     """Suggest the protocol's default bound for the rules that the user has chosen. None if there is no such bound.
 

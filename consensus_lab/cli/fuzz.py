@@ -31,6 +31,7 @@ from consensus_lab.check.saved_traces import tried_out
 from consensus_lab.check.vacuity.idle_claims import ONLY_NONE, Doubt, only_returns_none, unlisted
 from consensus_lab.check.vacuity.unused_rules import unused_rules, warning
 from consensus_lab.check.vacuity.watched_claims import watched
+from consensus_lab.check.verdict import LOST_DISKS_UNREAD
 from consensus_lab.cli import command_start_time, command_with_examples, fail, was_given
 from consensus_lab.cli.arguments import POSITIVE, SECONDS, SEED, coverage_option, target_with_cast
 from consensus_lab.cli.check import progress_text, shortening_text
@@ -48,7 +49,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.scenarios.plugins.descriptor import built_in
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.sim import RuleFailed
+from consensus_lab.sim import RuleFailed, Wipe
 from consensus_lab.sim.coverage import Coverage, watching
 from consensus_lab.sim.trace_files import Filing, filing
 
@@ -438,7 +439,20 @@ def warn_of_untested_code(
     lines = [in_clauses(f"  weak:     {doubt}; seeds watched: {watched_runs}") for doubt in get_doubts()]
     if get_unused_rules():
         lines.append(warning(get_unused_rules(), watched_runs))
+    overlooking = about_todays_disks(campaigns[0], seeds, steps)
+    if overlooking:
+        lines.append(in_clauses(f"  disks:    {LOST_DISKS_UNREAD.format(names=', '.join(overlooking))}"))
     return "\n".join(lines)
+
+
+def about_todays_disks(campaign: AnyCampaign, seeds: Sequence[int], steps: int) -> tuple[str, ...]:
+    """Return the names of the claims that have read nothing of the disks that a campaign has lost."""
+    if not campaign.statistics.struck["wipe"]:
+        return ()
+    if isinstance(campaign, ParallelCampaign):  # Only its workers know what the claims have read.
+        campaign = Campaign(campaign.cast, campaign.menu, steps=steps, schedule=campaign.schedule)
+        campaign.run(seeds, events=EVENTS_TO_WATCH)
+    return campaign.todays_disks
 
 
 # -- printing a failure ------------------------------------------------------------------------------------------------
@@ -472,15 +486,16 @@ def print_failure(failed_run: FailedRun, passed_seed_count: int, *, shrink: bool
 def print_finding(finding: Finding, passed_seed_count: int, schedule: str | None) -> None:
     """Print what failed and how, the options that repeat this seed, and finally the command that opens the run."""
     offers_all_up = may_need_all_servers(finding)
-    added_lines = 2 if passed_seed_count else 1
-    if offers_all_up:
-        added_lines += 1
+    loses_a_disk = any(isinstance(step.choice, Wipe) for step in finding.story.trace)
+    added_lines = 1 + sum(map(bool, (passed_seed_count, offers_all_up, loses_a_disk)))
     most_lines = LINES - added_lines  # LINES limits the whole counterexample, including the lines that we add
     with saving_traces_as(finding.name):
         heading, *lines, command_line = finding.report(most_lines).split("\n")
         command_line = tried_out(finding.story, command_line)  # It becomes a warning if the trace does not replay.
     click.secho(heading, fg="red", bold=True)
 
+    if loses_a_disk:
+        lines.append(tr("This run loses a disk. A correct protocol may rely on its disks, so that need not be a bug."))
     if offers_all_up:
         lines.append(tr("If your protocol needs all of its servers by design, add --no-minority-down."))
     if passed_seed_count:

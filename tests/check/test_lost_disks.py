@@ -88,7 +88,25 @@ def test_a_wrong_choice_of_invariants_is_refused(command, options, reason):
 
 
 def test_the_fuzzer_loses_a_disk_only_when_asked(command):
-    result = command("fuzz paxos/lost-disk --faults wipe,crash,loss --seeds 2000")
+    result = command("fuzz paxos/lost-disk --faults wipe,crash")
     assert result.exit_code == 1
     assert "This violates Agreement" in " ".join(result.output.split())
+    assert "This run loses a disk." in result.output
     assert command("fuzz paxos --seeds 30").exit_code == 0
+
+
+@pytest.mark.parametrize("workers", [1, pytest.param(2, marks=pytest.mark.long)])
+def test_the_fuzzer_names_an_invariant_that_reads_only_todays_disks(command, tmp_path, workers):
+    command("new protocol mine")
+    file = tmp_path / "mine" / "mine.py"
+    text = file.read_text("utf-8").replace("ever_written(view, server)", "view.journal(server)")
+    file.write_text(text.replace("(one_leader, one_vote)", "(one_vote,)"), "utf-8")
+    result = command(f"fuzz mine/mine.py --faults wipe --seeds 100 --workers {workers}")
+    assert "disks:    ONE VOTE read nothing of a lost disk" in result.output
+
+
+@pytest.mark.parametrize("options", ["", "--invariants Agreement --states 1000"], ids=["a symptom", "unfinished"])
+def test_a_search_that_misses_the_harm_suggests_one_that_still_loses_a_disk(command, options):
+    output = command(f"check paxos --crashes 1 --wipes 1 {options}").output
+    assert "--cast learners=1 --timeouts 0 --crashes 1 --wipes 1 --invariants Agreement" in output
+    assert "default bound" not in output

@@ -76,6 +76,7 @@ class InvariantIndex:
         self.current_question = Question(lambda _: None, self.cast.addresses)
         self._invariants = [Question(invariant.refute, self.cast.addresses, invariant.check) for invariant in always]
         self._goals = [Question(goal.refute, self.cast.addresses, goal.check) for goal in at_the_end]
+        self._names = [claim.name for claim in (*always, *at_the_end)]
         self._summaries: dict[Hashable, SummaryQuestion] = {}
         self._recording_classes: dict[Address, type] = {}
         self._observations: dict[Hashable, Observation] = {}
@@ -92,6 +93,11 @@ class InvariantIndex:
             question = SummaryQuestion(lambda view: summary(view, *about), self.cast.addresses, summary)
             self._summaries[summary, about] = question
         return question
+
+    def overlooking(self, nodes: set[Address]) -> tuple[str, ...]:
+        """Return the names of the claims that read the disk of one of these nodes, but never its lost disks."""
+        named_questions = zip(self._names, (*self._invariants, *self._goals), strict=True)
+        return tuple(dict.fromkeys(name for name, question in named_questions if question.overlooked_disks & nodes))
 
     # -- the layout ----------------------------------------------------------------------------------------------------
 
