@@ -149,8 +149,6 @@ def caption(
         facts += _facts_from(wording.of_results or _decision_facts, before, after)
         facts += changed_field_facts(arrivals) if wording.tells_fields else ()
 
-    if round_.on_branch:
-        facts += _client_facts(wording, before, after)
     facts = [*fault_facts, *_with_duplicates(facts, arrival_steps, has_decision=bool(new_decisions(before, after)))]
 
     stopped_sender_facts = list(_stopped_sender_facts(arrivals, before))
@@ -164,7 +162,10 @@ def caption(
     facts += [*remarks, *_unfinished_write_facts(shown_steps, after, write_record)]
 
     losses = _loss_facts_that_fit(shown_steps, arrivals, after, beside=facts)
-    return _caption_of([*facts, *stopped_sender_facts, *losses], fault_facts[:1], remarks)
+    words = _caption_of([*facts, *stopped_sender_facts, *losses], fault_facts[:1], remarks)
+    # No picture shows that a client is left without a result, so even the headline says it, whether or not it fits.
+    of_clients = told(_client_facts(wording, before, after)) if round_.on_branch else ""
+    return Caption(*(joined([text, of_clients]) for text in words)) if of_clients else words
 
 
 def _caption_of(facts: Sequence[Fact], leading: Sequence[Fact] = (), remarks: Sequence[Fact] = ()) -> Caption:

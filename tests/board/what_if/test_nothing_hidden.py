@@ -45,6 +45,18 @@ def test_held_messages_arrive_after_the_node_resumes():
     assert any(str(step.choice).startswith("deliver coordinator -> p1 VoteRequest") for step in gone_on(deck, 3).steps)
 
 
+def test_a_lectures_what_if_can_still_drop_a_message_of_the_node_that_it_has_paused():
+    deck = play_what_if(story_of("multi-paxos/normal"), 11, ["pause s1", "drop s1 -> s2 Accept"]).deck
+    assert deck.steps[-1].choice.verb == "drop"
+    assert "s3" in {each.to for each in deck.world(deck.last).network.unsent}
+
+
+@pytest.mark.parametrize(("at", "fault"), [(2, "crash n3"), (3, "partition n3 | n1 n2")])
+def test_even_a_headline_says_that_a_client_has_lost_its_connection(at, fault):
+    deck = branch("zab/one-write", at, fault, rounds=16)
+    assert any("The client of n3 loses its connection" in deck.headline(each) for each in range(deck.last + 1))
+
+
 def test_a_plain_pause_holds_nothing_and_a_crash_loses_what_is_held():
     sent = after(World.of(gossip()), "submit a Go(1)")
 
