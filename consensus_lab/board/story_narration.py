@@ -8,10 +8,15 @@ from typing import NamedTuple
 from consensus_lab.board import scenes
 from consensus_lab.board.branch_rounds import is_injected
 from consensus_lab.board.following import Following, LeftOut, Stretch, not_among
+from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Address, View
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.presentation.facts import Event
 from consensus_lab.presentation.picture import Board, Thought
+from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold, Poll
+from consensus_lab.scenarios.scenario import Performance
+from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Partition, Submit, World, WorldStep
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Picker
@@ -150,3 +155,30 @@ class StoryNarration(NamedTuple):
     def _end_of_fold(self, start: int) -> int:
         boundaries = (*self.folds, *self.captions, *self.polls, self.highlighted or 0)
         return min((cursor for cursor in boundaries if cursor > start), default=self.step_count)
+
+
+def written_narration(performance: Performance) -> StoryNarration:
+    """A story's narration without its `stretches`, which need a deck. Raises BadInput for an unknown board."""
+    story = performance.scenario
+    boards = style_of(story.cast).boards
+    if story.board and story.board not in boards:
+        raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
+    # A violation in the initial state has the index -1.
+    first_violation = min((index for index, _ in performance.violations), default=len(performance.trace))
+    return StoryNarration(
+        title=story.title,
+        captions=performance.captions,
+        polls=performance.polls,
+        folds=performance.folds,
+        board=story.board,
+        highlighted=performance.highlighted,
+        sound=performance.trace[: max(first_violation, 0)],  # the steps after which all invariants hold
+        picker=picker_after(performance),
+        topics=performance.topics,
+        hidden_topics=performance.hidden_topics,
+        variant=story.variant,
+        goals=story.goals,
+        thoughts=performance.thoughts,
+        step_count=len(performance.trace),
+        shows_harm=bool(performance.violations),
+    )

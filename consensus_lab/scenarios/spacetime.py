@@ -21,7 +21,7 @@ from consensus_lab.presentation.labels import key_values, readable
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import Deliver, World, WorldStep
 from consensus_lab.sim.choice import content_of
-from consensus_lab.sim.failures import Failure, Failures
+from consensus_lab.sim.failures import FailedInvariant, Failures
 from consensus_lab.sim.network import Envelope
 
 
@@ -154,7 +154,7 @@ def export(performance: Performance, write: Write = readable) -> dict[str, Any]:
     }
 
 
-def _failures_of(performance: Performance) -> list[Failure]:
+def _failures_of(performance: Performance) -> list[FailedInvariant]:
     if not performance.violations:
         return []
     first_index = min(index for index, _ in performance.violations)
@@ -162,7 +162,7 @@ def _failures_of(performance: Performance) -> list[Failure]:
     return Failures().up_to(performance.start, performance.trace, len(performance.trace), sound)
 
 
-def failures_json(failures: Iterable[Failure]) -> list[dict[str, Any]]:
+def failures_json(failures: Iterable[FailedInvariant]) -> list[dict[str, Any]]:
     """Each invariant that has failed, with the steps at which it fails, holds again, fails again, and so on."""
     return [{"witness": str(failure.violation), "changes": list(failure.changes)} for failure in failures]
 

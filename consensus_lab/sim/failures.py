@@ -14,7 +14,7 @@ from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.world import World, WorldStep
 
 
-class Failure(NamedTuple):
+class FailedInvariant(NamedTuple):
     """An invariant that a run has violated. A step is named by its number, and 0 stands for the initial state."""
 
     violation: Violation  # the first one
@@ -44,14 +44,14 @@ class Failures:
     """The failures of one run, which may grow. Each world is checked once, when somebody first asks about it."""
 
     def __init__(self) -> None:
-        self._by_name: dict[str, Failure] = {}
+        self._by_name: dict[str, FailedInvariant] = {}
         self._checked = -1  # the number of the last step that was checked
         self._last_world: World | None = None
         self._checker: InvariantChecker | None = None
 
     def up_to(
         self, start: World, steps: Sequence[WorldStep], last: int, sound: Sequence[WorldStep] = ()
-    ) -> list[Failure]:
+    ) -> list[FailedInvariant]:
         """The invariants that have failed by the step `last`, the earliest first.
 
         `sound` are the first steps of a run after which all invariants are known to hold. They save time wherever this
@@ -86,4 +86,4 @@ class Failures:
             if is_violated == failure.holds_after(number - 1):
                 self._by_name[name] = failure._replace(changes=(*failure.changes, number))
         for name, violation in violated.items():
-            self._by_name.setdefault(name, Failure(violation, (number,)))
+            self._by_name.setdefault(name, FailedInvariant(violation, (number,)))

@@ -108,9 +108,10 @@ def test_a_students_copy_is_graded_and_its_traces_replay(lesson: Path):
     edit(student / "exercise.py", f'raise NotImplementedError("{question}")', votes_for_all)
     graded = invoke("grade", student, "--all")
     assert graded.exit_code == 1
-    assert "s1 and s2 both lead. This violates ONE LEADER (no two servers lead)." in graded.output
+    violation = "has voted for s1 and s2. This violates ONE VOTE (no server votes for two candidates)."
+    assert violation in " ".join(graded.output.split())
     (trace,) = (student / ".consensus-lab").glob("VotingServer-nobody-votes-twice*.trace")
-    assert "✗ s1 and s2 both lead. This violates ONE LEADER (no two servers lead)." in invoke("replay", trace).output
+    assert violation in invoke("replay", trace).output
 
 
 @pytest.mark.long

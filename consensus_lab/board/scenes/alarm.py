@@ -16,7 +16,7 @@ from consensus_lab.presentation.facts import with_articles
 from consensus_lab.scenarios.free.offered import experiments_of
 from consensus_lab.scenarios.plugins.descriptor import Alarm, built_in, descriptor_of
 from consensus_lab.sim import Submit, World, WorldStep
-from consensus_lab.sim.failures import Failure
+from consensus_lab.sim.failures import FailedInvariant
 from consensus_lab.sim.faults import Drop, Wipe
 
 
@@ -49,7 +49,7 @@ def alarm_of(world: World, past: Sequence[WorldStep], on_branch: bool, is_brief:
     return f"{alarm} {excuse}".rstrip()
 
 
-def past_alarm_of(failures: Sequence[Failure], round_of: Callable[[int], int]) -> str:
+def past_alarm_of(failures: Sequence[FailedInvariant], round_of: Callable[[int], int]) -> str:
     """Remind the viewer of the invariants that have failed, although all of them hold again. Empty if none has."""
     if not failures:
         return ""

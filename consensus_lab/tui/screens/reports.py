@@ -13,7 +13,7 @@ from consensus_lab.board.legend import WORDS
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.sim import World
 from consensus_lab.sim.coverage import LEGEND, Coverage
-from consensus_lab.sim.failures import Failure, history_in_words
+from consensus_lab.sim.failures import FailedInvariant, history_in_words
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.screens.dialog import TextDialog
 from consensus_lab.tui.session import Session
@@ -40,7 +40,7 @@ SIGNS = (
 """The signs of the step view, each with its meaning."""
 
 
-def invariants_dialog(world: World, failures: Sequence[Failure], colours: Colours) -> TextDialog:
+def invariants_dialog(world: World, failures: Sequence[FailedInvariant], colours: Colours) -> TextDialog:
     """List each invariant with whether it holds in this world, and has held in the run that has these `failures`."""
     violations = {violation.invariant.name: violation for violation in world.violations()}
     failures_by_name = {failure.name: failure for failure in failures}

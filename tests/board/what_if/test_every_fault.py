@@ -43,7 +43,8 @@ def test_all_30_rounds_without_the_shortcuts(story, first_seed):
     ],
 )
 def test_it_refutes_branches_that_stay_as_trimmed_as_their_story(story, finding, monkeypatch):
-    monkeypatch.setattr("consensus_lab.board.branches.leave_story", lambda world: [])
+    for module in ("branches", "left_alone"):
+        monkeypatch.setattr(f"consensus_lab.board.{module}.leave_story", lambda world: [])
     proof = Proof(story)
     last = proof.story.last
     for fault in every_fault.faults_in(proof.story.world(last))[-2:]:

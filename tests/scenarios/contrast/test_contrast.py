@@ -53,7 +53,7 @@ def test_a_partition_splits_only_three_phase_commit():
     found = results("cut-off-undecided")
     assert {type(value) for value in found["three-phase-commit"].decided.values()} == {Commit, Abort}
     broken = {name: [v.invariant.name for v in result.violations] for name, result in found.items()}
-    assert {name: names for name, names in broken.items() if names} == {"three-phase-commit": ["AC1"]}
+    assert {name: names for name, names in broken.items() if names} == {"three-phase-commit": ["NONBLOCKING", "AC1"]}
 
 
 @pytest.mark.long
