@@ -293,36 +293,54 @@ class MultiPaxos(Paxos):
 
 
 class Raft(Judge):
-    """For casts that take no snapshots."""
+    """For casts that take no snapshots.
+
+    A server's news may wait for its disk, and is lost if it crashes first. So only what was announced does harm. An
+    invariant may still object to a leader of which nobody has heard yet.
+    """
 
     MAIN = ("ElectionSafety", "LeaderCompleteness", "StateMachineSafety")
 
     def begin(self):
         self.commits = {}  # for each index and entry, the term in which a leader first committed it
-        self.logs_at_election = {}
+        self.leaders = {}  # for each term and its leader, the log at the election
+        self.announced_leaders = {}
+        self.unannounced = defaultdict(list)  # the states of each server whose news still waits for its disk
+
+    def took(self, step):
+        if step.choice.verb == "crash":
+            self.unannounced.pop(step.choice.node, None)
 
     def is_now(self, node, server):
         if node not in self.cast.servers:
             return
-        if self.world.machines[node].node.held:
-            return  # Its news waits for the disk. If it crashes first, nobody will ever have heard of them.
+        if server.leads:
+            self.leaders.setdefault((server.current_term, node), tuple(server.log))
+        self.unannounced[node].append(server)
+        if not self.world.machines[node].node.held:
+            for state in self.unannounced.pop(node):
+                self.announced(node, state)
+        self.dangers.update(self.violated_by(self.leaders))
+        for name in self.violated_by(self.announced_leaders):
+            self.harm(name)
+
+    def announced(self, node, server):
         log = tuple(server.log)
+        if server.leads:
+            self.announced_leaders.setdefault((server.current_term, node), log)
         for index, entry in enumerate(log[: server.commit_index]):
             if self.differs(("entry", index), entry):
                 self.harm("StateMachineSafety")
             if server.leads:
                 self.commits.setdefault((index, entry), server.current_term)
-        if server.leads:
-            self.leads(node, server.current_term, log)
 
-    def leads(self, node, its_term, log):
-        if self.differs(("leader", its_term), node):
-            self.harm("ElectionSafety")
-        self.logs_at_election.setdefault((its_term, node), log)
-        for (term, _), its_log in self.logs_at_election.items():
+    def violated_by(self, leaders):
+        if len({term for term, _ in leaders}) < len(leaders):
+            yield "ElectionSafety"
+        for (term, _), log in leaders.items():
             for (index, entry), committed_in in self.commits.items():
-                if committed_in < term and (index >= len(its_log) or its_log[index].term != entry.term):
-                    self.harm("LeaderCompleteness")
+                if committed_in < term and (index >= len(log) or log[index].term != entry.term):
+                    yield "LeaderCompleteness"
 
 
 class Election(Judge):
@@ -368,7 +386,10 @@ class Zab(Judge):
                 self.dangers.add("Integrity")
         if peer.state.name != "LEADING" or peer.zab_state.name != "BROADCAST":
             return
+        commits_by_zxid = Counter(txn.zxid for txn in self.commits)
         for txn in self.commits:
+            if commits_by_zxid[txn.zxid] > 1:
+                continue  # That is left to Integrity. A snapshot names only a zxid, so Durable cannot tell them apart.
             is_in_snapshot = txn.zxid <= peer.history.base.zxid
             if txn.zxid.epoch < peer.epoch and not is_in_snapshot and txn not in peer.history.log:
                 self.harm("Durable")

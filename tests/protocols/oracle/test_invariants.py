@@ -43,7 +43,7 @@ HARMFUL_RUNS = {
     },
     "raft": {"ElectionSafety": "vote-forgotten", "LeaderCompleteness": 11, "StateMachineSafety": 11},
     "election": {"HIGHEST": "largest-id-wins"},
-    "zab": {"Leadership2": 3, "Integrity": 3, "Durable": 3},
+    "zab": {"Leadership2": 3, "Integrity": 3, "Durable": 10},
     "replicated-commit": {"ATOMIC": "timeout-beside-log", "MONEY": "votes-too-soon", "AGREEMENT": 10},
     "zookeeper": {"ALONE": ({"recipe": takes_no_lock}, "run"), "FENCED": 14},
 }
@@ -60,8 +60,18 @@ def test_the_invariants_report_each_harm_of_a_random_run_and_no_other(subject, f
         assert judged(subject, *random_run(subject, seed)) == [], f"random_run({subject!r}, {seed})"
 
 
-def test_a_commit_that_a_crash_kept_from_everybody_is_no_harm():
-    assert judged("raft", *random_run("raft", 1311)) == []
+RARE_RUNS = {
+    "a commit is lost in a crash before anybody hears of it": ("raft", 1311),
+    "a leader crashes before it has announced itself": ("raft", 1439),
+    "its term then gets another leader": ("raft", 1383),
+    "a leader steps down before it has announced itself": ("raft", 5347),
+    "two commits have the same zxid": ("zab", 20345),
+}
+
+
+@pytest.mark.parametrize(("subject", "seed"), RARE_RUNS.values(), ids=RARE_RUNS)
+def test_they_agree_on_a_rare_run(subject, seed):
+    assert judged(subject, *random_run(subject, seed)) == []
 
 
 def test_every_subject_has_a_judge():
