@@ -163,8 +163,6 @@ def written_narration(performance: Performance) -> StoryNarration:
     boards = style_of(story.cast).boards
     if story.board and story.board not in boards:
         raise BadInput(f"{story.cast.protocol} has no board {story.board!r}; {suggest(story.board, tuple(boards))}")
-    # A violation in the initial state has the index -1.
-    first_violation = min((index for index, _ in performance.violations), default=len(performance.trace))
     return StoryNarration(
         title=story.title,
         captions=performance.captions,
@@ -172,7 +170,7 @@ def written_narration(performance: Performance) -> StoryNarration:
         folds=performance.folds,
         board=story.board,
         highlighted=performance.highlighted,
-        sound=performance.trace[: max(first_violation, 0)],  # the steps after which all invariants hold
+        sound=performance.sound_steps,
         picker=picker_after(performance),
         topics=performance.topics,
         hidden_topics=performance.hidden_topics,

@@ -485,27 +485,24 @@ def print_failure(failed_run: FailedRun, passed_seed_count: int, *, shrink: bool
 
 def print_finding(finding: Finding, passed_seed_count: int, schedule: str | None) -> None:
     """Print what failed and how, the options that repeat this seed, and finally the command that opens the run."""
-    offers_all_up = may_need_all_servers(finding)
-    loses_a_disk = any(isinstance(step.choice, Wipe) for step in finding.story.trace)
-    added_lines = 1 + sum(map(bool, (passed_seed_count, offers_all_up, loses_a_disk)))
-    most_lines = LINES - added_lines  # LINES limits the whole counterexample, including the lines that we add
+    notes = []
+    if any(isinstance(step.choice, Wipe) for step in finding.story.trace):
+        notes.append(tr("This run loses a disk. A correct protocol may rely on its disks, so that need not be a bug."))
+    if may_need_all_servers(finding):
+        notes.append(tr("If your protocol needs all of its servers by design, add --no-minority-down."))
+    if passed_seed_count:
+        notes.append(tr("The first failing seed came after {count} that passed.", count=f"{passed_seed_count:,}"))
+    options = f"--seed {finding.seed}"
+    if schedule:
+        options += f" --schedule {schedule}"
+    notes.append(tr("To repeat only this seed, add {options}", options=options))
+
+    most_lines = LINES - len(notes)  # LINES limits the whole counterexample, including the lines that we add
     with saving_traces_as(finding.name):
         heading, *lines, command_line = finding.report(most_lines).split("\n")
         command_line = tried_out(finding.story, command_line)  # It becomes a warning if the trace does not replay.
     click.secho(heading, fg="red", bold=True)
-
-    if loses_a_disk:
-        lines.append(tr("This run loses a disk. A correct protocol may rely on its disks, so that need not be a bug."))
-    if offers_all_up:
-        lines.append(tr("If your protocol needs all of its servers by design, add --no-minority-down."))
-    if passed_seed_count:
-        lines.append(tr("The first failing seed came after {count} that passed.", count=f"{passed_seed_count:,}"))
-    options = f"--seed {finding.seed}"
-    if schedule:
-        options += f" --schedule {schedule}"
-    lines.append(tr("To repeat only this seed, add {options}", options=options))
-    lines.append(command_line)
-    click.echo("\n".join(lines))
+    click.echo("\n".join([*lines, *notes, command_line]))
 
 
 def may_need_all_servers(finding: Finding) -> bool:

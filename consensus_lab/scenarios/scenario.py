@@ -7,7 +7,7 @@ the script fails, the result says how far it came, and why. It raises only if a 
 from __future__ import annotations
 
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import ModuleType
@@ -39,7 +39,7 @@ from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
 from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.scenarios.user_modules import line_of, load_module, recipes_in, split_reference
-from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldTrace
+from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldStep, WorldTrace
 from consensus_lab.sim.conditions import CALM, Conditions
 from consensus_lab.sim.pickers import Diverged, Picker, Seeded
 from consensus_lab.sim.reading import BadChoice
@@ -222,6 +222,13 @@ class Performance:
     topics: Mapping[int, frozenset[str]] = field(default_factory=dict)
     hidden_topics: Mapping[int, frozenset[str]] = field(default_factory=dict)  # those that it puts away again
     thoughts: Mapping[int, Thought] = field(default_factory=dict)  # the author's, by the number of steps before them
+
+    @property
+    def sound_steps(self) -> Sequence[WorldStep]:
+        """The first steps of the run, after each of which all invariants hold."""
+        # A violation in the initial state has the index -1.
+        first_violation = min((index for index, _ in self.violations), default=len(self.trace))
+        return self.trace[: max(first_violation, 0)]
 
     @property
     def end(self) -> World:

@@ -157,9 +157,7 @@ def export(performance: Performance, write: Write = readable) -> dict[str, Any]:
 def _failures_of(performance: Performance) -> list[FailedInvariant]:
     if not performance.violations:
         return []
-    first_index = min(index for index, _ in performance.violations)
-    sound = performance.trace[: max(first_index, 0)]
-    return Failures().up_to(performance.start, performance.trace, len(performance.trace), sound)
+    return Failures().up_to(performance.start, performance.trace, len(performance.trace), performance.sound_steps)
 
 
 def failures_json(failures: Iterable[FailedInvariant]) -> list[dict[str, Any]]:
