@@ -44,6 +44,7 @@ from consensus_lab.scenarios.user_modules import classes_in, load_class, load_mo
 INTERFACES = {
     "replicated-log": "consensus_lab.protocols.replicated_log",
     "atomic-commit": "consensus_lab.protocols.atomic_commit",
+    "single-decree": "consensus_lab.protocols.single_decree",
     "key-value-store": "consensus_lab.protocols.replicated_log.teaching.store_cast",
 }
 """The modules whose casts run a whole protocol that a user has written, such as a Raft of their own.

@@ -30,7 +30,7 @@ from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.typed_text import key_of, prose
-from consensus_lab.protocols import atomic_commit, replicated_log
+from consensus_lab.protocols import atomic_commit, replicated_log, single_decree
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.scenarios.narration import read_goals, read_poll
 from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
@@ -224,7 +224,7 @@ def _in_python(path: Path) -> Iterator[str]:
 def of_rules() -> Iterator[Sentence]:
     """What the protocols of projects promise."""
     of_logs = (*replicated_log.INVARIANTS, *(claim for claim in replicated_log.EVENTUALLY if claim is not ANSWERED))
-    of_projects = (*atomic_commit.INVARIANTS, atomic_commit.invariants.usefulness, *of_logs)
+    of_projects = (*atomic_commit.INVARIANTS, atomic_commit.invariants.usefulness, *single_decree.INVARIANTS, *of_logs)
     yield from _of_claims(of_projects, "a project")
 
 
