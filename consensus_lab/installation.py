@@ -9,7 +9,7 @@ A package offers protocols and lessons by entry points in its pyproject.toml::
     raft = "raft_lab.lessons"  # a package whose folders are lessons
 
 If the course later adds a protocol or a lesson with a name that an installed package uses, the package keeps that name.
-But the names that the course had in release 0.4.0 are reserved. `scenarios/plugins/descriptor.py` lists them.
+But the names that the course had in release 0.4.0 are reserved. `plugins/descriptor.py` lists them.
 """
 
 from __future__ import annotations

@@ -9,14 +9,14 @@ import sys
 import tempfile
 from pathlib import Path
 
-from consensus_lab.board.narrator.rounds import duration
 from consensus_lab.board.stills import StillPlan, candidates, read_plan, still_file, still_of
 from consensus_lab.board.svg.portable import portable_svg
 from consensus_lab.board.svg.shapes import NARROW, WIDE
 from consensus_lab.board.svg.still import EVENTS_ON_A_PAGE, laid_out, still_svg
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.narrator.rounds import duration
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 
 PAGES = Path(__file__).parent.parent / "site" / "pages"

@@ -13,13 +13,13 @@ from consensus_lab.board.rules_card import Table
 from consensus_lab.kernel import Cast, Cost
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.scenarios.costs import deepest, measure, measure_since, settled
 from consensus_lab.scenarios.free.typed import sole_receiver
-from consensus_lab.scenarios.plugins.catalogue import protocol
-from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Submit, World
 from consensus_lab.sim.conditions import IN_STEP
 from consensus_lab.sim.pickers import Rounds, Seeded, play
+from consensus_lab.user_code.user_files import suggest
 
 SIZES = (2, 3, 5)  # the numbers of nodes that are played: two determine a linear formula, and the third confirms it
 MORE_SIZES = (2, 3, 4, 5, 7)  # the same for a cubic formula

@@ -21,11 +21,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from weakref import WeakKeyDictionary
 
 from consensus_lab.board.deck import Deck, shows_real_servers
-from consensus_lab.board.narrator.events import is_heartbeat
-from consensus_lab.board.narrator.stuck import named_in
 from consensus_lab.board.slide import Arrow, is_at_stake
 from consensus_lab.kernel import Address, Cast, Disconnected
 from consensus_lab.kernel.notation import alike
+from consensus_lab.narrator.events import is_heartbeat
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.picture import Board, Chip, Grid
 from consensus_lab.sim import Deliver, Drop
 from consensus_lab.sim.network import Envelope

@@ -10,12 +10,12 @@ from collections.abc import Sequence
 from dataclasses import replace
 from itertools import permutations, product
 
-from consensus_lab.board.narrator.events import is_heartbeat
-from consensus_lab.board.narrator.stuck import largest_side_of, split_of
 from consensus_lab.board.slide import Arrow, Card, Scene
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.failure import leads
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import is_heartbeat
+from consensus_lab.narrator.stuck import largest_side_of, split_of
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import Board, Chip, Grid, Standing
 from consensus_lab.sim import Fire, World, WorldStep

@@ -4,13 +4,13 @@ from contextlib import suppress
 from dataclasses import replace
 
 from consensus_lab.board.branch_rounds import IDLE_TIME, LONGEST, TOGETHER
-from consensus_lab.board.narrator.events import is_heartbeat
 from consensus_lab.board.style import elected_leaders
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.narrator.events import is_heartbeat
 from consensus_lab.sim import Deliver, Fire, Pick, RuleFailed, World
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Picker, Seeded
+from consensus_lab.user_code.time_limit import rule_limit
 
 SOON = 2 * TOGETHER
 """A tenth of a second. To complete a round, we may deliver a message this much before it is due.

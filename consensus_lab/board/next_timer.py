@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from consensus_lab.board.narrator.rounds import duration
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import duration
 from consensus_lab.presentation.facts import Names, called
 from consensus_lab.sim import Fire, World
 from consensus_lab.sim.pickers import Seeded

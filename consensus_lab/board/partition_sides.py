@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from itertools import chain
 
-from consensus_lab.board.narrator.stuck import counted_members, needed_quorums, quorums_held_by
 from consensus_lab.board.slide import SideVerdict
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.quorum import Majority, Quorum
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.scenarios.plugins.descriptor import nearest_descriptor
+from consensus_lab.narrator.stuck import counted_members, needed_quorums, quorums_held_by
+from consensus_lab.plugins.descriptor import nearest_descriptor
 from consensus_lab.sim import World
 
 

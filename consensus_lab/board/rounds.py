@@ -31,9 +31,9 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from consensus_lab.board.branch_rounds import LONGEST, BranchRound, Leftovers, Phase
-from consensus_lab.board.narrator.events import content_of
-from consensus_lab.board.narrator.rounds import Opener, Round
 from consensus_lab.kernel import Address, Decide
+from consensus_lab.narrator.events import content_of
+from consensus_lab.narrator.rounds import Opener, Round
 from consensus_lab.presentation.picture import QUIET
 from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold
 from consensus_lab.sim import Choice, Deliver, Drop, Fire, Submit, Sync, World, WorldStep

@@ -18,8 +18,8 @@ from typing import NamedTuple
 from consensus_lab.board.text import printable
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.plugins.descriptor import descriptor, descriptors
-from consensus_lab.scenarios.user_files import read_text, suggest
+from consensus_lab.plugins.descriptor import descriptor, descriptors
+from consensus_lab.user_code.user_files import read_text, suggest
 
 MARKED = re.compile(r"`(?P<code>[^`]+)`|\*(?P<emphasis>[^\s*`](?:[^*`]*[^\s*`])?)\*")
 """The only markup in a cell: `code` and *emphasis*."""

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.narrator.rounds import Round
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.narrator.rounds import Round
 from consensus_lab.scenarios.narration import Fold
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Impossible, RuleFailed, WorldStep
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 def folds_to_save(deck: Deck) -> dict[int, Fold]:

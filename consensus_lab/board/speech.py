@@ -9,14 +9,14 @@ from __future__ import annotations
 from collections import Counter
 from typing import Any
 
-from consensus_lab.board.narrator.rounds import FAILURES
 from consensus_lab.board.slide import Arrow, Bubble, Scene
 from consensus_lab.board.style import check_chip
 from consensus_lab.board.text import name_in, width_of
 from consensus_lab.board.topics import Topics
 from consensus_lab.kernel import CLIENT
+from consensus_lab.narrator.rounds import FAILURES
 from consensus_lab.presentation.picture import Chip, Standing, Thought, tone_of
-from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
+from consensus_lab.user_code.time_limit import PATIENCE, time_limit
 
 LONGEST_NAME = 8
 """A message without a token of its own travels under its name, or under its initials if the name is wider than this."""

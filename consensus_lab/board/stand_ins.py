@@ -12,11 +12,11 @@ from dataclasses import replace
 from consensus_lab.kernel import CLIENT, Address, Cast, View
 from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import recast
+from consensus_lab.plugins.stand_ins import ALONE, GIVEN, StandIn
 from consensus_lab.presentation.facts import Arrival, Fact, Wording
 from consensus_lab.presentation.labels import label_of
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing
-from consensus_lab.scenarios.plugins.catalogue import recast
-from consensus_lab.scenarios.stand_ins import ALONE, GIVEN, StandIn
 from consensus_lab.sim import World
 
 

@@ -16,10 +16,10 @@ from consensus_lab.presentation.picture import Board, Thought
 from consensus_lab.scenarios.free.typed import picker_after
 from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold, Poll
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Partition, Submit, World, WorldStep
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Picker
+from consensus_lab.user_code.user_files import suggest
 
 
 class StoryNarration(NamedTuple):

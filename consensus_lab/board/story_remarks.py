@@ -11,10 +11,10 @@ from collections.abc import Iterator, Sequence
 
 from consensus_lab.board.branch_rounds import is_fault
 from consensus_lab.board.following import LeftOut, StoryStep
-from consensus_lab.board.narrator.events import happening
-from consensus_lab.board.narrator.rounds import Caption, joined
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import happening
+from consensus_lab.narrator.rounds import Caption, joined
 from consensus_lab.sim import Drop, Reset, World, WorldStep
 from consensus_lab.sim.faults import Heal, HealAll, Recover, Resume
 

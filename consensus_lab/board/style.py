@@ -22,7 +22,6 @@ from functools import partial
 from types import ModuleType
 from typing import Any, NamedTuple, get_args
 
-from consensus_lab.board.narrator.rounds import FAILURES, text_of
 from consensus_lab.board.stand_ins import OneRealNode, wording_with_stand_ins
 from consensus_lab.kernel import Address, Cast, Process, View
 from consensus_lab.kernel.cast import protocol_reference
@@ -31,6 +30,10 @@ from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
+from consensus_lab.narrator.rounds import FAILURES, text_of
+from consensus_lab.plugins.catalogue import protocol
+from consensus_lab.plugins.descriptor import TEACHING, descriptor, has_name_collision
+from consensus_lab.plugins.stand_ins import StandIn
 from consensus_lab.presentation.facts import Arrival, Event, Wording
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import (
@@ -55,11 +58,8 @@ from consensus_lab.presentation.picture import (
     unwritten,
 )
 from consensus_lab.presentation.server_logs import Logs, logs_of
-from consensus_lab.scenarios.plugins.catalogue import protocol
-from consensus_lab.scenarios.plugins.descriptor import TEACHING, descriptor, has_name_collision
 from consensus_lab.scenarios.progress import awaited_by
-from consensus_lab.scenarios.stand_ins import StandIn
-from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
+from consensus_lab.user_code.time_limit import PATIENCE, time_limit
 
 
 class Style(NamedTuple):

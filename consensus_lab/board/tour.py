@@ -17,8 +17,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Performance, Scenario, from_text
-from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Choice
+from consensus_lab.user_code.user_files import read_text
 
 VISITORS_VERBS = ("submit", "crash", "recover", "partition", "heal")
 """A round that begins with one of these steps waits until the visitor asks for it."""

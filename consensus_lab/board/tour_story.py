@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.scenarios.script_header import title_and_summary
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 TOUR = "tour"
 """The name by which a user opens the tour, as in ``consensus-lab play tour``."""

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.language.sentences import in_english, tr, translated
+from consensus_lab.plugins.descriptor import Protocol, descriptor_of
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.free.boards import title_of_variant
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor_of
 
 
 def variant_of(cast: Cast) -> str:

@@ -16,7 +16,7 @@ from consensus_lab.check.engine.bounds import Bound
 from consensus_lab.check.story import Story, outage_that_loses
 from consensus_lab.kernel import Links
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.sim import Choice, Deliver, Fire, Sync, World
 
 

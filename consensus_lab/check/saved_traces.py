@@ -11,7 +11,7 @@ from pathlib import Path
 from consensus_lab.check.story import Story
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.replay import Replayed, load_trace, replay
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.sim.pickers import Diverged, Replay

@@ -15,7 +15,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import language_option, tr, translated
-from consensus_lab.scenarios.plugins.descriptor import Check, Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Check, Protocol, descriptor_of
 from consensus_lab.scenarios.targets import cast_of, protocol_and_role
 
 

@@ -198,7 +198,7 @@ class LazyGroup(click.Group):
         try:
             return super().resolve_command(ctx, args)
         except click.UsageError as error:
-            from consensus_lab.scenarios.user_files import nearest
+            from consensus_lab.user_code.user_files import nearest
 
             message = error.message
             similar_names = nearest(args[0], all_commands())
@@ -242,7 +242,7 @@ class LazyGroup(click.Group):
             raise  # Let these pass at once. The next clause would also catch them, and it has a slow import.
         except BaseException as error:
             # Our time limit stops a user's endless loop with a BaseException. If this is one, say where the loop was.
-            from consensus_lab.scenarios.time_limit import stopped_at
+            from consensus_lab.user_code.time_limit import stopped_at
 
             explanation = stopped_at(error)
             if explanation is None:

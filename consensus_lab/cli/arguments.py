@@ -15,7 +15,7 @@ from click.shell_completion import CompletionItem
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import MOST_DIGITS
+from consensus_lab.user_code.user_files import MOST_DIGITS
 
 if TYPE_CHECKING:
     from consensus_lab.course.classroom.class_list import Student
@@ -40,7 +40,7 @@ class UsualName(click.types.StringParamType):
     """A name that may begin with that of a protocol. The command gets it as the catalog spells it."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
-        from consensus_lab.scenarios.plugins.usual_names import spelled_out
+        from consensus_lab.plugins.usual_names import spelled_out
 
         return spelled_out(super().convert(value, param, ctx))
 
@@ -54,8 +54,8 @@ class Name(UsualName):
     def shell_complete(self, ctx: click.Context, param: click.Parameter, incomplete: str) -> list[CompletionItem]:
         """Offer the names that begin with the typed text. If there is none, let the shell offer files."""
         from consensus_lab.board.lectures import lecture_files
+        from consensus_lab.plugins.catalogue import all_protocols, scenario_files
         from consensus_lab.scenarios.contrast import shipped
-        from consensus_lab.scenarios.plugins.catalogue import all_protocols, scenario_files
 
         names: list[str] = []
         # SCRIPT, TARGET and SCENARIO are the three instances of this class, defined below.

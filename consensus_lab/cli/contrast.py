@@ -8,14 +8,14 @@ from consensus_lab.cli import command_with_examples, exit_on, fail
 from consensus_lab.cli.arguments import SCRIPT
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import translated
+from consensus_lab.plugins.catalogue import protocols
 from consensus_lab.scenarios.contrast import is_own, load_contrast, own_player, perform, rows, shipped
 from consensus_lab.scenarios.contrast.players import Player, players
 from consensus_lab.scenarios.contrast.result import HEADINGS, Result
 from consensus_lab.scenarios.contrast.script import ContrastScript
-from consensus_lab.scenarios.plugins.catalogue import protocols
 from consensus_lab.scenarios.script import ScriptError
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import RuleFailed
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 @command_with_examples("contrast", "contrast lost-after-one-heard", "contrast my_faults.txt my_protocol.py")

@@ -47,7 +47,7 @@ from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import RuleFailed, Wipe
 from consensus_lab.sim.coverage import Coverage, watching

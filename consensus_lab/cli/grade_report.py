@@ -52,8 +52,8 @@ from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim.trace_files import command
+from consensus_lab.user_code.debugging import unnoticed
 
 if TYPE_CHECKING:
     from consensus_lab.board.terminal import Span

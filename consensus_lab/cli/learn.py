@@ -57,11 +57,11 @@ from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import padded
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.plugins.usual_names import protocol_called
+from consensus_lab.plugins.usual_names import protocol_called
 from consensus_lab.scenarios.reading_once import reading_once
-from consensus_lab.scenarios.user_files import nearest
 from consensus_lab.sim.trace_files import command as play_command
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.user_files import nearest
 
 NOT_A_SOURCE = (
     "there is no file or folder {path}. Put a name with spaces in quotes, and separate units with commas but no spaces"

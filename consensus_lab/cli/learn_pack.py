@@ -70,7 +70,7 @@ from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.reading_once import reading_once
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 from consensus_lab.whole_files import write_whole
 
 NOT_A_NAME = (

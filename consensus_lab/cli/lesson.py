@@ -35,10 +35,10 @@ from consensus_lab.grading.projects.project_check import check_project
 from consensus_lab.grading.workbook import relative_to_cwd, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.catalogue import all_protocols
-from consensus_lab.scenarios.plugins.descriptor import FILE as DESCRIPTOR
-from consensus_lab.scenarios.plugins.usual_names import spelled_out
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.plugins.catalogue import all_protocols
+from consensus_lab.plugins.descriptor import FILE as DESCRIPTOR
+from consensus_lab.plugins.usual_names import spelled_out
+from consensus_lab.user_code.time_limit import rule_limit
 
 UNCOUNTED = (
     "These exercises have no step, so students see them as further ones, and grading by unit does not count them: "

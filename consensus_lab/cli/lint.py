@@ -23,7 +23,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 @command_with_examples("lint exercise.py", "lint exercise.py:CountingCoordinator --cast participants=3", "lint paxos")

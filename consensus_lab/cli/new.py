@@ -19,7 +19,7 @@ from consensus_lab.grading.lesson_files import FILES, NAMED_LIKE_HIDDEN_TESTS, S
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from consensus_lab.scenarios.releases import current_release
 
 TEMPLATES = Path(__file__).parent / "templates"

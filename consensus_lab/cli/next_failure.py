@@ -37,7 +37,7 @@ from consensus_lab.grading.pytest_plugin.plain_run import TestedLesson
 from consensus_lab.grading.reports import Report, Result
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 SEE_MORE = "To see more: consensus-lab grade {typed}"
 FURTHER_ONES_FAIL = "The tests that pytest counts as failed all belong to further exercises."

@@ -8,12 +8,12 @@ from __future__ import annotations
 
 import click
 
-from consensus_lab.board.narrator.values import written
 from consensus_lab.cli import exit_on, fail
 from consensus_lab.cli.report import decisions_in_words
 from consensus_lab.kernel import Address
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english
+from consensus_lab.narrator.values import written
 from consensus_lab.net.errors import NetError
 from consensus_lab.net.on_tcp.cluster import Aftermath, run_on_tcp
 from consensus_lab.scenarios.scenario import Performance, Scenario

@@ -28,7 +28,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import newer, version_in
-from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.user_code.user_files import decoded
 
 SAME_FILE = "{option} would write to {path}, but so would {other}. Give each a name of its own"
 IS_AN_INPUT = "{option} would replace {path}, which this command reads. Give the output another name"

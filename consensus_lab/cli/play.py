@@ -19,9 +19,9 @@ from consensus_lab.installation import install_command, python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.plugins.catalogue import NoScenario, free_boards
-from consensus_lab.scenarios.plugins.descriptor import first_with
+from consensus_lab.plugins.catalogue import NoScenario, free_boards
+from consensus_lab.plugins.descriptor import first_with
+from consensus_lab.user_code.breakpoints import breakpoints
 
 if TYPE_CHECKING:
     from consensus_lab.scenarios.scenario import Scenario
@@ -147,7 +147,7 @@ def names_the_tour(target: str | None, has_options: bool) -> bool:
 def show_notes(target: str | None, has_options: bool) -> None:
     """Open the speaker's terminal. The lecture is not loaded, so a mistake in its file does not keep it closed."""
     from consensus_lab.board.lectures.reading import lecture_path
-    from consensus_lab.scenarios.user_files import read_text
+    from consensus_lab.user_code.user_files import read_text
 
     if target is None or not is_lecture(target):
         raise BadInput(tr("--speaker is for a lecture: lecture/NAME or FILE.lecture"))

@@ -20,10 +20,10 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import LEFT_OUT, Record, read
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.debugging import debugged
 from consensus_lab.scenarios.replay import Replayed, is_trace, load_trace
 from consensus_lab.scenarios.script_runner import CannotStart
 from consensus_lab.scenarios.targets import scenario_of
+from consensus_lab.user_code.debugging import debugged
 
 REFUTATION = re.compile(r"\. This violates |: refuted, ")
 """A caption that tells of a violation. The second form is in the traces of earlier releases."""

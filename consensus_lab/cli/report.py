@@ -10,21 +10,21 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 import click
 
 from consensus_lab.board.legend import WORDS
-from consensus_lab.board.narrator.steps import choice_text, in_short
-from consensus_lab.board.narrator.steps import decision as decision_phrase
-from consensus_lab.board.narrator.values import Detail, written
 from consensus_lab.kernel import Service, Violation
 from consensus_lab.kernel.invariant import WHAT_TO_RETURN
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import is_wide, lines, padded
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.steps import choice_text, in_short
+from consensus_lab.narrator.steps import decision as decision_phrase
+from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.server_logs import all_fields
 from consensus_lab.scenarios.costs import measure, with_the_start
-from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.coverage import LEGEND, Coverage
 from consensus_lab.sim.failures import history_in_words
+from consensus_lab.user_code.debugging import unnoticed
 
 INDENT = " " * 15
 """The details of a step begin below its text, after the columns for its number and its time."""

@@ -16,9 +16,9 @@ from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
+from consensus_lab.plugins.catalogue import refuse_unrepeatable, with_nodes
 from consensus_lab.scenarios.claims import FORM, FORMS, BadClaim
 from consensus_lab.scenarios.free.typed import note_on_defaults
-from consensus_lab.scenarios.plugins.catalogue import refuse_unrepeatable, with_nodes
 from consensus_lab.scenarios.released_stories import named_scenario
 from consensus_lab.scenarios.scenario import Interrupted, Performance, Scenario
 from consensus_lab.scenarios.script import BEATS, ScriptError

@@ -17,12 +17,12 @@ from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins import catalogue
-from consensus_lab.scenarios.plugins.chapters import listed_stories
-from consensus_lab.scenarios.plugins.descriptor import FILE, Protocol, descriptor, descriptor_of, is_ours
+from consensus_lab.plugins import catalogue
+from consensus_lab.plugins.chapters import listed_stories
+from consensus_lab.plugins.descriptor import FILE, Protocol, descriptor, descriptor_of, is_ours
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.scenarios.user_files import suggest
+from consensus_lab.user_code.user_files import suggest
 
 
 @command_with_examples("scenarios", "scenarios zab", "scenarios --json")

@@ -1,6 +1,6 @@
 """The commands that the course's subjects declare in their descriptors, under ``[subcommands.NAME]``.
 
-They are read here without `scenarios.plugins.descriptor`, which imports the kernel. That would slow down `--help`.
+They are read here without `plugins.descriptor`, which imports the kernel. That would slow down `--help`.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from typing import NamedTuple
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import Protocol, built_in
+from consensus_lab.plugins.descriptor import Protocol, built_in
 
 CONSTRUCTING = ("__new__", "__init__", "__post_init__", "__slots__")
 """The members that take effect only when Python builds an object of their class."""

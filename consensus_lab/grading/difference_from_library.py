@@ -12,14 +12,14 @@ from contextvars import ContextVar
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.steps import choice_text, in_short
-from consensus_lab.board.narrator.values import written
 from consensus_lab.kernel import Address, Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.plugins.catalogue import recast
-from consensus_lab.scenarios.plugins.descriptor import TEACHING
+from consensus_lab.narrator.steps import choice_text, in_short
+from consensus_lab.narrator.values import written
+from consensus_lab.plugins.catalogue import recast
+from consensus_lab.plugins.descriptor import TEACHING
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
 
 NOTHING = "nothing"

@@ -32,8 +32,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import followed
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.script import Beat, ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import CannotStart, Stage, Unmet
 from consensus_lab.sim import Choice, Crash, Drop, Impossible, Pick, RuleFailed, Sync, World, WorldStep, WorldTrace
@@ -44,6 +43,7 @@ from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.names_used import names_used_by
 from consensus_lab.sim.pickers import Picker, Seeded, steps_of
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.breakpoints import breakpoints
 
 __all__ = ["Finding", "NeverEnds", "NotWritten", "Refuted", "crash_at_every_point", "script", "storm", "trace_of"]
 

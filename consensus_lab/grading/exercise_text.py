@@ -20,7 +20,7 @@ from functools import lru_cache
 from itertools import chain, pairwise
 
 from consensus_lab.language.sentences import in_paragraphs
-from consensus_lab.scenarios import syntax_trees
+from consensus_lab.user_code import syntax_trees
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef
 """The syntax tree of a rule. It may be `async`, as the recipes for ZooKeeper are."""

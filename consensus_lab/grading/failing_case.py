@@ -36,13 +36,13 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.trace import RAISED, Header, header_for, read
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.debugging import debugged, own_steps, unnoticed
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import CannotStart
-from consensus_lab.scenarios.time_limit import rule_limit, time_limit
-from consensus_lab.scenarios.user_modules import files_of, load_module
 from consensus_lab.sim import WorldStep
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.debugging import debugged, own_steps, unnoticed
+from consensus_lab.user_code.time_limit import rule_limit, time_limit
+from consensus_lab.user_code.user_modules import files_of, load_module
 from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:

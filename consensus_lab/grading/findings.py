@@ -17,9 +17,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from consensus_lab.board.narrator.lines import fitting
-from consensus_lab.board.narrator.steps import sentence
-from consensus_lab.board.narrator.values import Detail, written
 from consensus_lab.grading.difference_from_library import first_difference, own_classes
 from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.kernel import Cast
@@ -27,15 +24,18 @@ from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.trace import NO_RULE, TESTED, Failed
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.lines import fitting
+from consensus_lab.narrator.steps import sentence
+from consensus_lab.narrator.values import Detail, written
+from consensus_lab.plugins.catalogue import RECIPE, refuse_unrepeatable
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.plugins.catalogue import RECIPE, refuse_unrepeatable
-from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.script_runner import Unmet
-from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.pickers import Picker
 from consensus_lab.sim.trace_files import keep, not_kept
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.time_limit import in_browser
 
 if TYPE_CHECKING:
     from consensus_lab.check.fuzz.counterexample import Counterexample

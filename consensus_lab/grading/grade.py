@@ -40,7 +40,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import python_source, read_text
+from consensus_lab.user_code.user_files import python_source, read_text
 
 PATIENCE = 300.0  # seconds of CPU time for a whole lesson; each test also has a limit of its own
 MEMORY = 2_000.0  # megabytes that the tests may hold

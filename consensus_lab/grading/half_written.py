@@ -28,8 +28,8 @@ from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel.python_errors import explained, followed, is_feature_of_3_15, may_stand_for
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.syntax_trees import NestingError
-from consensus_lab.scenarios.user_files import nearest, read_text
+from consensus_lab.user_code.syntax_trees import NestingError
+from consensus_lab.user_code.user_files import nearest, read_text
 from consensus_lab.whole_files import write_whole
 
 

@@ -12,7 +12,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 REWORDED = "{file} is handed out as you wrote it, because only its comments, docstrings or questions have changed."
 LEFT_OUT = (

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from consensus_lab.language.sentences import counted, tr
-from consensus_lab.scenarios.plugins.descriptor import load_from_each
+from consensus_lab.plugins.descriptor import load_from_each
 
 tally: Counter[str] = Counter()
 """What the running test has played so far, such as {"seeds": 200, "crashes": 31}."""

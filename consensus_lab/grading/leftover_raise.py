@@ -14,7 +14,7 @@ from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import NotWritten
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 LEFTOVER = (
     "{rule} has your code, but still raises NotImplementedError. Once the rule is complete, delete that raise "

@@ -14,10 +14,10 @@ from typing import NamedTuple
 from consensus_lab.grading.exercise_text import Flaw, Remainder, flaw_on_loading, set_aside_broken
 from consensus_lab.grading.workbook import RUNNABLE, Workbook
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import MODULES
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import time_limit
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import MODULES
 
 LOADING_SECONDS = 5.0
 """The CPU time for one attempt. The grader allows less, but it has already imported the lesson's libraries."""

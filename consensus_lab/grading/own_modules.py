@@ -12,7 +12,7 @@ from pathlib import Path
 from consensus_lab.grading.exercise_text import imported_names
 from consensus_lab.grading.lessons import FILES, Lesson, is_secret
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 
 def outside_modules(code: str) -> set[str]:

@@ -10,7 +10,7 @@ from typing import NamedTuple
 from consensus_lab.grading.exercise_text import parse
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 
 class ScheduleLine(NamedTuple):

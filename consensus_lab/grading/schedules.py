@@ -14,7 +14,6 @@ from functools import cached_property
 from inspect import unwrap
 from typing import NamedTuple, NoReturn
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.check import Exploration
 from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.check.engine.packed_state import LimitReached
@@ -24,7 +23,8 @@ from consensus_lab.grading.findings import Finding
 from consensus_lab.grading.predictions import answer_to
 from consensus_lab.grading.schedule_lines import schedule_lines
 from consensus_lab.language.sentences import in_clauses, tr, translated
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.narrator.rounds import joined
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World
 from consensus_lab.sim.pickers import Human

@@ -11,8 +11,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.origins import Origins
-from consensus_lab.board.narrator.suspects import Suspect, suspect_in
 from consensus_lab.exit_codes import ExitCode
 from consensus_lab.kernel import Cast, Invariant, Violation
 from consensus_lab.kernel.python_errors import explained
@@ -21,6 +19,8 @@ from consensus_lab.kernel.trace import RAISED, Record
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.migrations.failure_messages import command_in
+from consensus_lab.narrator.origins import Origins
+from consensus_lab.narrator.suspects import Suspect, suspect_in
 from consensus_lab.scenarios.replay import Replayed, replay
 from consensus_lab.sim import Pick, Submit
 
@@ -149,7 +149,7 @@ def _verdict_on_progress(run: Replayed, goal: Invariant) -> Verdict:
     recording, it is continued with a fair schedule and without faults, and fails only if it still stalls.
     """
     from consensus_lab.check.fuzz.shortening import MOST_EVENTS, Player, StallShortener
-    from consensus_lab.scenarios.debugging import unnoticed
+    from consensus_lab.user_code.debugging import unnoticed
 
     violation = _violation_of_goal(run, goal)
     if violation and (run.changed or run.diverged):

@@ -42,7 +42,7 @@ from consensus_lab.migrations import template_imports
 from consensus_lab.migrations.guessed_encodings import FORMER_READERS
 from consensus_lab.migrations.noted_passes import without_noted_passes
 from consensus_lab.scenarios import remembered
-from consensus_lab.scenarios.user_files import (
+from consensus_lab.user_code.user_files import (
     coding_line_of,
     line_with_stray_byte,
     python_encoding,

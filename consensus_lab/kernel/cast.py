@@ -255,7 +255,7 @@ YES_OR_NO = ("no", "yes")
 
 
 def cast_words(parameters: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
-    """A cast's parameters as text. `scenarios.plugins.catalogue.make_cast` makes the same cast from it."""
+    """A cast's parameters as text. `plugins.catalogue.make_cast` makes the same cast from it."""
     return tuple((name, _parameter_text(value)) for name, value in parameters.items())
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from consensus_lab.scenarios.user_files import line_with_stray_byte, python_text
+from consensus_lab.user_code.user_files import line_with_stray_byte, python_text
 
 ENCODINGS = ("gb18030", "cp1252", "mac_roman", "utf-8")
 

@@ -38,6 +38,8 @@ MOVED = {
     "grading.servers": "zookeeper.teaching.exercises.servers",
     # The file that joins a learner's classes for a saved run, up to 0.12.0
     "steps.own_rules": "course.steps.own_rules",
+    # The same file, up to 0.13.0
+    "scenarios.user_modules": "user_code.user_modules",
     # Teachers' copies of the lessons 06, 07, 11 and 12, up to 0.13.0
     "grading.for_a_note.for_a_note": "migrations.noted_passes.for_a_note",
     "zookeeper.teaching.exercises.servers.beside_kazoo.stops_with_its_client": (

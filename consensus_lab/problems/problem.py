@@ -10,7 +10,7 @@ from types import MappingProxyType
 from typing import Any, NamedTuple
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Choice, Deliver, Drop

@@ -13,7 +13,7 @@ from typing import NamedTuple
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.problems.problem import Problem
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 FORMAT = 1
 """The version of the file's format."""

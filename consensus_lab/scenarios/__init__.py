@@ -1,7 +1,7 @@
 """Scenarios, or stories: scripted runs with narration, the language they are written in, and how they are performed.
 
-Begin with `scenario.py`. `script` reads the text of a story, `script_runner` takes its steps, and `plugins` finds the
-protocol that it names. In this story, the server's answer is lost:
+Begin with `scenario.py`. `script` reads the text of a story, `script_runner` takes its steps, and the package
+`plugins` finds the protocol that it names. In this story, the server's answer is lost:
 
     >>> from consensus_lab.scenarios.scenario import from_text
     >>> text = '''

@@ -15,8 +15,8 @@ from types import ModuleType
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.earlier_stills import in_todays_words
 from consensus_lab.migrations.moved_modules import with_present_imports
+from consensus_lab.plugins.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards, without_script
-from consensus_lab.scenarios.plugins.catalogue import NoScenario, make_cast, scenario_files
 from consensus_lab.scenarios.releases import ARCHIVES as ARCHIVES
 from consensus_lab.scenarios.releases import (
     STORY_NAME,
@@ -31,7 +31,7 @@ from consensus_lab.scenarios.releases import archive_file as archive_file
 from consensus_lab.scenarios.scenario import Scenario, from_text, load_scenario, scenarios_in
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.targets import Parameters, scenario_of
-from consensus_lab.scenarios.user_files import suggest
+from consensus_lab.user_code.user_files import suggest
 
 WITH_RELEASE = re.compile(rf"({STORY_NAME.pattern})@([\w.]+)")
 

@@ -22,7 +22,7 @@ from consensus_lab.migrations.archives import ARCHIVES as ARCHIVES
 from consensus_lab.migrations.archives import archive_file as archive_file
 from consensus_lab.migrations.archives import stories_in
 from consensus_lab.migrations.earlier_casts import EARLIER_DEFAULTS
-from consensus_lab.scenarios.plugins.descriptor import is_ours
+from consensus_lab.plugins.descriptor import is_ours
 
 
 class ArchivedStory(TypedDict):

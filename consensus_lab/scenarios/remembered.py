@@ -12,7 +12,7 @@ import shutil
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 from consensus_lab.whole_files import write_whole
 
 DEEPEST = 20

@@ -19,16 +19,16 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.migrations import late_lock
 from consensus_lab.migrations.earlier_casts import EARLIER_ATTRIBUTES, EARLIER_CLASSES
-from consensus_lab.scenarios.plugins.catalogue import make_cast, words_of
+from consensus_lab.plugins.catalogue import make_cast, words_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.script_runner import Stage, switched_on
 from consensus_lab.scenarios.spacetime import JSON_FORMAT, read_export
-from consensus_lab.scenarios.user_files import BadCast, decoded, read_text
-from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Diverged, Replay, steps_of
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.user_files import BadCast, decoded, read_text
+from consensus_lab.user_code.user_modules import located
 
 NOTE = re.compile(r"[:;] note\b.*?(?=; (?:send|hold|force|append|timer|cancel|decide) |$)")
 """A note in the text of a step's outcome. It reaches up to the next effect, or to the end."""

@@ -10,9 +10,9 @@ from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
+from consensus_lab.plugins.catalogue import refuse_unrepeatable
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.scenarios.narration import Fold
-from consensus_lab.scenarios.plugins.catalogue import refuse_unrepeatable
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.scenarios.scenario import Scenario, from_stored_text
 from consensus_lab.sim import World, WorldStep

@@ -22,28 +22,28 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.typed_text import version_in
 from consensus_lab.migrations import late_lock
 from consensus_lab.migrations.todays_disks import LAST_WITH_TODAYS_DISKS, expects_false_alarm, unnoticed
-from consensus_lab.presentation.picture import Thought
-from consensus_lab.scenarios.claims import BadClaim
-from consensus_lab.scenarios.narration import Fold, Poll
-from consensus_lab.scenarios.plugins.catalogue import (
+from consensus_lab.plugins.catalogue import (
     recast,
     refuse_unrepeatable,
     scenario_name,
     scenario_path,
     words_of,
 )
+from consensus_lab.presentation.picture import Thought
+from consensus_lab.scenarios.claims import BadClaim
+from consensus_lab.scenarios.narration import Fold, Poll
 from consensus_lab.scenarios.releases import current_release, defaults_in, read_release, release_number
 from consensus_lab.scenarios.script import read_script
 from consensus_lab.scenarios.script_errors import ScriptError
 from consensus_lab.scenarios.script_runner import MOST_STEPS, Stage, Unmet
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import line_of, load_module, recipes_in, split_reference
 from consensus_lab.sim import Impossible, RuleFailed, Submit, World, WorldStep, WorldTrace
 from consensus_lab.sim.conditions import CALM, Conditions
 from consensus_lab.sim.pickers import Diverged, Picker, Seeded
 from consensus_lab.sim.reading import BadChoice
 from consensus_lab.sim.trace_files import portable
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import line_of, load_module, recipes_in, split_reference
 
 Script = Callable[[Stage], None]
 SPOKEN = (Impossible, BadChoice, BadClaim, Diverged, Unmet, RuleFailed)

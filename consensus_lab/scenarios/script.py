@@ -28,20 +28,20 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import plain, prose
+from consensus_lab.plugins.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios import narration
 from consensus_lab.scenarios.claims import BadClaim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import FORM, BadPoll, read_poll
-from consensus_lab.scenarios.plugins.catalogue import make_cast, protocol_with
 from consensus_lab.scenarios.releases import defaults_in, read_release
 from consensus_lab.scenarios.script_errors import ScriptError as ScriptError
 from consensus_lab.scenarios.script_errors import Unmet
 from consensus_lab.scenarios.script_header import ScriptHeader, header_of, refuse_too_long
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.scenarios.user_files import BadCast, nearest, whole_number
-from consensus_lab.scenarios.user_modules import located
 from consensus_lab.sim import Impossible, RuleFailed
 from consensus_lab.sim.conditions import CALM, BadConditions, Conditions, read_conditions
 from consensus_lab.sim.reading import USAGE, BadChoice
+from consensus_lab.user_code.user_files import BadCast, nearest, whole_number
+from consensus_lab.user_code.user_modules import located
 
 POLL_SIGNS = str.maketrans("｜＊", "|*")
 """In a line ``ask``, "|" separates the answers and "*" marks the right one. Chinese keyboards type both wider."""

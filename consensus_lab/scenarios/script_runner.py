@@ -15,12 +15,12 @@ from consensus_lab.scenarios.claims import Claim, read_claim, read_cost_limit
 from consensus_lab.scenarios.narration import DETAILS, DRAWN, NO_MESSAGE, Fold, Poll, read_poll, read_topics
 from consensus_lab.scenarios.script_errors import Unmet as Unmet
 from consensus_lab.scenarios.script_header import MOST_STORY_STEPS
-from consensus_lab.scenarios.user_files import suggest
 from consensus_lab.sim import Choice, RuleFailed, World, WorldStep, WorldTrace
 from consensus_lab.sim.coverage import watched
 from consensus_lab.sim.invariant_checker import InvariantChecker
 from consensus_lab.sim.pickers import Picker, steps_of
 from consensus_lab.sim.reading import BadChoice, read_choice
+from consensus_lab.user_code.user_files import suggest
 
 MOST_STEPS = 5_000
 """The most steps of a `run` without a count. Some protocols have timers that never end."""

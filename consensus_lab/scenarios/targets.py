@@ -24,7 +24,7 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import quoted
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import (
+from consensus_lab.plugins.catalogue import (
     INTERFACES,
     RECIPE,
     NoScenario,
@@ -36,14 +36,14 @@ from consensus_lab.scenarios.plugins.catalogue import (
     protocols,
     scenario_path,
 )
-from consensus_lab.scenarios.plugins.descriptor import first_with, is_ours
+from consensus_lab.plugins.descriptor import first_with, is_ours
 from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import is_trace, recorded_scenario
 from consensus_lab.scenarios.scenario import Scenario, load_scenario, scenarios_in
 from consensus_lab.scenarios.script_runner import Stage
-from consensus_lab.scenarios.user_modules import classes_in, is_recipe, load_module, recipes_in, split_reference
 from consensus_lab.sim import Fire, World, WorldTrace
 from consensus_lab.sim.pickers import Picker
+from consensus_lab.user_code.user_modules import classes_in, is_recipe, load_module, recipes_in, split_reference
 
 Parameters = Iterable[tuple[str, str]]
 """The parameters of a cast as a user writes them, such as ``[("servers", "5")]``."""

@@ -18,7 +18,7 @@ from consensus_lab.grading.handing_out import notes_on
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.installation import command_to_install, python_command
 from consensus_lab.language.catalogue import ENGLISH, speaking
-from consensus_lab.scenarios.plugins.descriptor import course_first
+from consensus_lab.plugins.descriptor import course_first
 from consensus_lab.site.book.printing import add_books, printer
 from consensus_lab.site.cache.backlog import Backlog, Progress
 from consensus_lab.site.cache.inputs import read_inputs

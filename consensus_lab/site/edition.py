@@ -19,7 +19,7 @@ from typing import Any
 from consensus_lab.installation import install_command
 from consensus_lab.language.catalogue import ENGLISH, translations
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site import handouts, linked_files
 from consensus_lab.site.bundles import bundles_of, joined

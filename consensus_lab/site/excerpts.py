@@ -9,7 +9,7 @@ from textwrap import dedent, fill
 from typing import Any
 
 from consensus_lab.language.comments import with_translated_comments
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.site.sources import BuildFailed
 
 DOCSTRING = re.compile(r'^(?P<indent> +)""".*?"""$', re.MULTILINE | re.DOTALL)

@@ -16,7 +16,6 @@ from html import escape
 from typing import Any, NamedTuple
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.stills import Still, in_words, still_file, still_of
 from consensus_lab.board.svg import NARROW, WIDE, Size, picture, svg
@@ -25,9 +24,10 @@ from consensus_lab.board.svg.footer import meanings, sample_of
 from consensus_lab.board.svg.shapes import rules, variables
 from consensus_lab.board.svg.still import Drawing, laid_out, still_svg, svg_of
 from consensus_lab.language.sentences import in_english, language, tr, translated
+from consensus_lab.narrator.rounds import joined
+from consensus_lab.plugins.catalogue import protocol, scenario_files
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.scenarios.free.boards import free_board, free_boards
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
-from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.scenario import Performance, load_scenario
 from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.sources import BuildFailed

@@ -16,15 +16,15 @@ from consensus_lab.grading.markdown_comments import without_comments
 from consensus_lab.grading.tasks import CARD, heading_pattern
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.plugins.descriptor import descriptors
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.scenarios.reading_once import reading_once
-from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.site.chapters import address_of
 from consensus_lab.site.figures import anchor
 from consensus_lab.site.linked_files import with_file_links
 from consensus_lab.site.page_frame import OPENING, minutes_of_exercises
 from consensus_lab.site.sources import SOURCES, BuildFailed, body_of, metadata_of, read_page, with_entry
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, sections_with_steps, story_in_marker, units_on
+from consensus_lab.user_code.user_files import read_text
 
 RUNS = SOURCES / "lessons"
 """The folder with what the site adds to each lesson's handout."""

@@ -24,8 +24,8 @@ from consensus_lab.installation import python_command
 from consensus_lab.kernel import client
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.catalogue import CHOSEN, ENGLISH
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
-from consensus_lab.scenarios.plugins.descriptor import descriptor
+from consensus_lab.plugins.catalogue import protocol, protocols
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.site.sources import BuildFailed
 
 PRINT_HELPS = """from consensus_lab.cli import main

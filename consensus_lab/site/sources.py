@@ -15,7 +15,7 @@ from typing import Any
 from consensus_lab.installation import SITE_SOURCES
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import language
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 PACKAGE = Path(__file__).resolve().parents[1]
 REPOSITORY = PACKAGE.parent

@@ -16,8 +16,8 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import Cast, Process, Start
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import protocol, scenario_files
 from consensus_lab.presentation.picture import restored
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.conditions import STORMY

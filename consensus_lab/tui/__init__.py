@@ -48,7 +48,7 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
     """Open a scenario (its name or file) or a trace file, by default the start page. Return when the user leaves.
 
     `step` opens it after this number of steps, and `view` is board or steps. Without a name, either opens the first
-    scenario. Raises consensus_lab.scenarios.user_files.BadInput if it cannot be opened, and SystemExit with code 1 if
+    scenario. Raises consensus_lab.user_code.user_files.BadInput if it cannot be opened, and SystemExit with code 1 if
     the screen fails.
     """
     if name is None and step is None and view == "board":
@@ -65,8 +65,8 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
 
 def _has_built_in_story() -> bool:
     """Our own stories are known to open, so the start page need not try one."""
-    from consensus_lab.scenarios.plugins.catalogue import scenario_files
-    from consensus_lab.scenarios.plugins.descriptor import is_ours
+    from consensus_lab.plugins.catalogue import scenario_files
+    from consensus_lab.plugins.descriptor import is_ours
 
     return any(is_ours(name.partition("/")[0]) for name in scenario_files())
 

@@ -27,8 +27,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem
+from consensus_lab.plugins.catalogue import scenario_files
+from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.tui.board.sheet import SheetScreen
 from consensus_lab.tui.colours import Colours, colours_of
 from consensus_lab.tui.course import CONTINUE, PREFIX

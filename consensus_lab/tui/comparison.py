@@ -18,19 +18,19 @@ from textual.containers import Horizontal, Vertical
 from textual.widgets import Footer, Static
 
 from consensus_lab.board.deck import Deck, StoryNarration
-from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.grading.difference_from_library import with_library_classes
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import counted, tr, translated
+from consensus_lab.narrator.steps import sentence
+from consensus_lab.plugins.catalogue import scenario_files
+from consensus_lab.plugins.chapters import are_a_pair, listed_stories
+from consensus_lab.plugins.descriptor import descriptor, has_name_collision
 from consensus_lab.scenarios.contrast import Player, load_contrast, shipped
 from consensus_lab.scenarios.contrast.players import players
 from consensus_lab.scenarios.contrast.script import ContrastRun
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
-from consensus_lab.scenarios.plugins.chapters import are_a_pair, listed_stories
-from consensus_lab.scenarios.plugins.descriptor import descriptor, has_name_collision
 from consensus_lab.scenarios.progress import as_blocked, blocked
 from consensus_lab.scenarios.script_runner import Unmet, switched_on
 from consensus_lab.sim import Submit, World, WorldStep

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 
-from consensus_lab.board.narrator.events import happening
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.events import happening
 from consensus_lab.sim import Choice, Impossible, World
 from consensus_lab.sim.machine import Armed
 

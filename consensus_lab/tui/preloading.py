@@ -60,7 +60,7 @@ class Preloader:
         """Call this after the first frame. The screens that the user will most likely open are loaded first."""
         if self._app.view == "start":
             # Whatever the user opens needs a board. Importing its parts from the bottom up keeps each job short.
-            self._jobs += _imports("sim", "board.narrator.rounds", "board.scenes", "board.deck", "board.terminal")
+            self._jobs += _imports("sim", "narrator.rounds", "board.scenes", "board.deck", "board.terminal")
             self._jobs += [*_imports("tui.board.screen", "tui.step_view.view_model"), lambda: self._app.rounds]
             # A new user's Enter opens the tour. Reading its story imports its protocol, and then it can be played.
             self._jobs += [*_imports("tui.board.tour"), _read_tour, lambda: self._app.tour_stops]

@@ -8,10 +8,10 @@ from consensus_lab.board.lectures import is_lecture
 from consensus_lab.board.tour_story import TOUR, tour_title_and_summary
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins.catalogue import free_boards, scenario_path
-from consensus_lab.scenarios.plugins.descriptor import is_ours
+from consensus_lab.plugins.catalogue import free_boards, scenario_path
+from consensus_lab.plugins.descriptor import is_ours
 from consensus_lab.scenarios.script_header import title_and_summary
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 
 def about(name: str) -> tuple[str, str]:

@@ -9,13 +9,13 @@ from unittest.mock import patch
 
 from consensus_lab.board.drawn import was_drawn
 from consensus_lab.board.legend import fate_words
-from consensus_lab.board.narrator.stuck import named_in
 from consensus_lab.board.terminal import Foot, draw_diagram
 from consensus_lab.board.terminal.growing import _Painter
 from consensus_lab.board.terminal.lanes import Lanes
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.picture import Grid, Tree
 from consensus_lab.sim import Reset
 from tests.board.whole_picture import cells_of

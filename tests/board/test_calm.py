@@ -7,8 +7,8 @@ import pytest
 from consensus_lab.board.slide import Bubble, Card, Frame, Scene, Slide
 from consensus_lab.board.terminal.canvas import Area
 from consensus_lab.board.terminal.nodes import state_lines
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.opening import of_performance

@@ -10,23 +10,23 @@ import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.legend import chips_of, explained
-from consensus_lab.board.narrator import rounds
 from consensus_lab.board.terminal import draw
 from consensus_lab.board.terminal.nodes import as_written, is_in_two_groups
 from consensus_lab.board.terminal.shapes import is_at_stake
 from consensus_lab.board.text import wrapped
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator import rounds
+from consensus_lab.plugins.catalogue import protocols, scenario_files
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.presentation.picture import PENCIL, Grid, Tree
-from consensus_lab.scenarios.plugins.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from tests.board.calm_picture import owes_its_bubble
 from tests.board.named_stories import each_protocol_in_ci, varied_pictures_in_ci
-from tests.board.narrator.readers import on_the_site, raw_values, told_in_every_way
 from tests.board.true_sentences import untruths
 from tests.board.whole_picture import flaws
+from tests.narrator.readers import on_the_site, raw_values, told_in_every_way
 
 pytestmark = [pytest.mark.long, pytest.mark.usefixtures("has_chinese")]
 

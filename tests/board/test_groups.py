@@ -3,8 +3,8 @@
 import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.board.narrator.stuck import why_stuck
 from consensus_lab.board.scenes import scene_of
+from consensus_lab.narrator.stuck import why_stuck
 from consensus_lab.protocols.replicated_commit.teaching.board import board
 from consensus_lab.protocols.replicated_commit.teaching.cast import cast
 from consensus_lab.scenarios.scenario import load_scenario

@@ -14,11 +14,11 @@ from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.terminal.growing import GrowingDiagram
 from consensus_lab.kernel import CLIENT, Disconnected
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.three_phase_commit import messages as three_phase_messages
 from consensus_lab.protocols.two_phase_commit import messages as two_phase_messages
 from consensus_lab.protocols.zab import messages as zab_messages
 from consensus_lab.scenarios.free.boards import free_board
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.sim import Crash, Drop
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page

@@ -15,8 +15,8 @@ from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg import WIDE, svg
 from consensus_lab.board.terminal import draw
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.presentation.picture import Grid
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.released_stories import released_scenario
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash, Pause, Recover

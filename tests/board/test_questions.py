@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.terminal import draw_picture
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 
 STORIES = [name for name, file in scenario_files().items() if re.search(r"\nask .*\ndraw ", file.read_text("utf-8"))]

@@ -6,7 +6,6 @@ from xml.etree import ElementTree
 
 import pytest
 
-from consensus_lab.board.narrator.stuck import split_of
 from consensus_lab.board.stills import Reading, StillPlan, in_words, read_plan, still_file, still_of
 from consensus_lab.board.stills.events import ARRIVES
 from consensus_lab.board.stills.tables import TablePlan
@@ -15,8 +14,9 @@ from consensus_lab.board.svg.still import _crosses, laid_out, overlap, still_svg
 from consensus_lab.board.terminal.still import still_lines
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.narrator.stuck import split_of
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.costs import left
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver, Fire, Submit
 from tests.board.named_stories import varied_pictures_in_ci

@@ -4,8 +4,8 @@ import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.topics import CLIENTS, NAMES, SIDES, changed_topics
+from consensus_lab.plugins.catalogue import protocols, scenario_files
 from consensus_lab.presentation.picture import Board, Tree
-from consensus_lab.scenarios.plugins.catalogue import protocols, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 
 EMPTY = Board({}, Tree({}))

@@ -11,7 +11,7 @@ from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.tour import tour_scenario, tour_stops
 from consensus_lab.board.tour_story import tour_paths
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 
 pytestmark = pytest.mark.long
 

@@ -59,7 +59,7 @@ def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
     question: list[str], tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """No limit of a search is looked at while a rule runs; what it calls is new each time, and the loop is not."""
-    monkeypatch.setattr("consensus_lab.scenarios.time_limit.PATIENCE", 0.1)
+    monkeypatch.setattr("consensus_lab.user_code.time_limit.PATIENCE", 0.1)
     shown = check(mine(tmp_path, "while True: self.facts()"), *question)
     assert shown.exit_code == 1
     assert "coordinator's rule count_vote raised TimeLimit on Yes(T1): it ran for 0.1 seconds; is there a loop" in (

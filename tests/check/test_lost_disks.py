@@ -9,8 +9,8 @@ from consensus_lab.cli import main
 from consensus_lab.kernel import ever_written, invariant
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import in_clauses
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.protocols import voting
-from consensus_lab.scenarios.plugins.descriptor import descriptor
 
 LOSING_A_DISK = {"crashes": 1, "wipes": 1, "timeouts": 0}
 OPTIONS = "--crashes 1 --wipes 1 --timeouts 0"

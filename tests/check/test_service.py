@@ -9,7 +9,7 @@ from consensus_lab.check.claims import Always
 from consensus_lab.check.linearizability import with_service
 from consensus_lab.kernel import Cast, Waiting, invariant
 from consensus_lab.kernel.client import Answered, Call, Reply, Request, answers
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.sim import Crash, Deliver, Duplicate, Pause, Submit, Sync, World
 from consensus_lab.sim.faults import every_crash
 from consensus_lab.sim.reading import read_choice

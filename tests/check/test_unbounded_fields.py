@@ -8,7 +8,7 @@ from consensus_lab.check.engine.unbounded_fields import MEANING, Growth
 from consensus_lab.check.liveness import Eventually
 from consensus_lab.check.verdict import Verdict
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from tests.check.toys import Endless
 
 

@@ -14,8 +14,8 @@ from consensus_lab.check.wrong_variants import bank
 from consensus_lab.cli import check, fuzz
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import in_clauses
+from consensus_lab.plugins.descriptor import Check, built_in, descriptor
 from consensus_lab.protocols import multi_paxos
-from consensus_lab.scenarios.plugins.descriptor import Check, built_in, descriptor
 from consensus_lab.sim import Fire, World, WorldTrace
 from tests.cli.test_commands import invoke
 

@@ -11,7 +11,7 @@ from click.testing import CliRunner, Result
 
 from consensus_lab import __version__
 from consensus_lab.cli import all_commands, main
-from consensus_lab.scenarios.plugins.chapters import listed_stories
+from consensus_lab.plugins.chapters import listed_stories
 from consensus_lab.scenarios.script import BEATS
 
 HEAVY = ("textual", "networkx", "asyncio", "rich")

@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.board.stills import still_of
 from consensus_lab.board.svg import portable
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.reading import read_choice
 from consensus_lab.tui.saving import save_as_text

@@ -67,8 +67,8 @@ def test_a_single_seed_is_written_in_the_singular(fuzz):
 def test_a_rule_that_never_ends_is_refuted_with_the_way_there(
     workers: str, fuzz, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setattr("consensus_lab.scenarios.time_limit.PATIENCE", 0.2)
-    in_workers = "from consensus_lab.scenarios import time_limit\ntime_limit.PATIENCE = 0.2\n"
+    monkeypatch.setattr("consensus_lab.user_code.time_limit.PATIENCE", 0.2)
+    in_workers = "from consensus_lab.user_code import time_limit\ntime_limit.PATIENCE = 0.2\n"
     (tmp_path / "mine.py").write_text(in_workers + WRONG.replace('raise KeyError("what now?")', "while True: pass"))
     told = succeeded(fuzz("mine.py:Hasty", "--seeds", "2", "--faults", "none", "--workers", workers), 1)
     assert "coordinator's rule count_vote raised TimeLimit on Yes(" in told

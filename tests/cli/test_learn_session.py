@@ -14,7 +14,7 @@ from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import CHOSEN, choose
 from consensus_lab.language.sentences import speak, tr
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.sim.pickers import Seeded
 
 FORECAST = 6  # nothing is programmed there, so it is graded quickly

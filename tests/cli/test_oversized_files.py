@@ -11,9 +11,9 @@ from consensus_lab.board.stills import _plan_in
 from consensus_lab.cli import main
 from consensus_lab.course.turns.files import load_turn
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins import descriptor
 from consensus_lab.scenarios import script, script_header, script_runner
-from consensus_lab.scenarios.plugins import descriptor
-from consensus_lab.scenarios.user_files import SMALL_FILE
+from consensus_lab.user_code.user_files import SMALL_FILE
 from consensus_lab.zookeeper.serve.configuration.jvm_flags import read_assignments
 from consensus_lab.zookeeper.serve.configuration.properties import read_properties
 

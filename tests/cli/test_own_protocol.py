@@ -12,8 +12,8 @@ from click.testing import CliRunner, Result
 from consensus_lab.cli import main
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.installation import offered
-from consensus_lab.scenarios.plugins.catalogue import make_cast
-from consensus_lab.scenarios.plugins.descriptor import course_first
+from consensus_lab.plugins.catalogue import make_cast
+from consensus_lab.plugins.descriptor import course_first
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.tui.opening import open_session

@@ -9,7 +9,7 @@ from click.testing import CliRunner
 from consensus_lab.cli import main
 from consensus_lab.course.work.assignments import Assignment
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.scenarios.plugins.usual_names import spelled_out
+from consensus_lab.plugins.usual_names import spelled_out
 
 
 @pytest.fixture(autouse=True)

@@ -17,9 +17,9 @@ from consensus_lab.grading.pictures.failures import names_in, picture_of, taught
 from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.grading.pytest_plugin.items import first_line, sentence_of
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_module
 
 CODE_NAMES = (
     r"\bctx\.\w+",

@@ -17,9 +17,9 @@ from consensus_lab.grading.pictures.files import stored_picture
 from consensus_lab.grading.pictures.rows import first_sentence
 from consensus_lab.protocols.ping import cast
 from consensus_lab.protocols.ping.server import Server
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_module
 from tests.grading.failures import (
     PATIENCE,
     Failure,

@@ -16,8 +16,8 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.protocols.two_phase_commit.teaching.exercises.stories import TWO_PHASE_COMMIT
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.tables import markdown_table
+from consensus_lab.user_code.user_modules import load_module
 from tests.grading.lessons import UNWRITTEN
 
 LESSON = find_lesson("01")

@@ -10,7 +10,7 @@ import pytest
 from consensus_lab.grading.credit.internals import reaches_in
 from consensus_lab.grading.exercise_text import set_aside_broken
 from consensus_lab.grading.grade import grade
-from consensus_lab.scenarios.syntax_trees import DEEPEST, NestingError, parse
+from consensus_lab.user_code.syntax_trees import DEEPEST, NestingError, parse
 from tests.cli.test_commands import invoke
 from tests.grading.test_half_written import PING, solved
 

@@ -11,6 +11,7 @@ from consensus_lab.grading.difference_from_library import (
 from consensus_lab.grading.exercise_checks import Refuted, script, storm
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.context import TimeLimit
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.protocols.two_phase_commit import cast
 from consensus_lab.protocols.two_phase_commit.cooperative import CooperativeParticipant
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
@@ -19,7 +20,6 @@ from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import (
     CountsMessagesInsteadOfVoters,
     ForgetsTheLock,
 )
-from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, play
 from tests.check.wrong_variants.banks import protocols_with_bank

@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.board import deck  # noqa: F401 (the board copies PATIENCE, so it is loaded before the patch)
 from consensus_lab.grading.lessons import find_lesson
-from consensus_lab.scenarios import time_limit
+from consensus_lab.user_code import time_limit
 from tests.grading.failures import Failure, first_failure_of
 
 IN_THE_LOOP = "# endless"

@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.grading.workbook import start
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.cli.test_commands import invoke
 
 LESSON = find_lesson("three-phase-commit")

@@ -32,13 +32,13 @@ from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import (
     CommitsAtTheFirstYes,
     WaitsForEver,
 )
-from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code import time_limit
+from consensus_lab.user_code.user_modules import load_module
 
 pytestmark = pytest.mark.long
 

@@ -25,11 +25,11 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.two_phase_commit.messages import Yes
 from consensus_lab.scenarios.replay import recorded_scenario
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.grading.own_runs import board_answer
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.failure import FailureScreen
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.teaching.observed.reading import server_of
 from tests.grading.failures import wrong_rules
 

@@ -21,7 +21,7 @@ from consensus_lab.grading.promises.due import Demand, matches
 from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.language.escaping import STYLE_OR_CONTROL
 from consensus_lab.presentation.comparison import Comparison, comparison_from_json
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.grading.failures import (
     exercises_with_code,
     first_failure,

@@ -101,7 +101,7 @@ from pathlib import Path
 from types import SimpleNamespace
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios import time_limit
+from consensus_lab.user_code import time_limit
 from consensus_lab.site.browser.grading.verdicts import verdict
 
 log = []

@@ -8,7 +8,6 @@ from pathlib import Path
 import click
 import pytest
 
-from consensus_lab.board.narrator.origins import Origins
 from consensus_lab.board.svg.comparison import NARROW_PICTURE, WIDE_PICTURE, comparison_svg
 from consensus_lab.check.claims import Always
 from consensus_lab.check.explore import explore
@@ -24,10 +23,11 @@ from consensus_lab.grading.projects.searches import _refute_story
 from consensus_lab.grading.reports import Result
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast, Process, Start, upon
+from consensus_lab.narrator.origins import Origins
 from consensus_lab.presentation.comparison import comparison_from_json
 from consensus_lab.protocols.atomic_commit import cast
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
+from consensus_lab.user_code.user_modules import load_module
 
 
 @dataclass

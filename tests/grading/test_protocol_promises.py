@@ -11,6 +11,7 @@ from consensus_lab.board.style import style_of
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.promises.judge import keeps
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.election.teaching.exercises import requirements as election
 from consensus_lab.protocols.multi_paxos.teaching.exercises import requirements as multi_paxos
 from consensus_lab.protocols.paxos.teaching.exercises import requirements as paxos
@@ -18,11 +19,10 @@ from consensus_lab.protocols.ping.teaching.exercises import requirements as ping
 from consensus_lab.protocols.three_phase_commit.teaching.exercises import requirements as three_phase_commit
 from consensus_lab.protocols.two_phase_commit.teaching.exercises import requirements as two_phase_commit
 from consensus_lab.protocols.zab.teaching.exercises import requirements as zab
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.scenarios.user_files import BadCast
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
+from consensus_lab.user_code.user_files import BadCast
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.teaching.exercises import ensemble_requirements as ensemble
 from tests.grading.lessons import UNWRITTEN
 

@@ -21,7 +21,7 @@ from consensus_lab.grading.promises.judge import CASES, Trial, keeps
 from consensus_lab.grading.promises.recorded_cases import ABANDONED, END, file_of, heading
 from consensus_lab.grading.promises.single_node import pick
 from consensus_lab.grading.promises.trial import indices
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 LESSONS = ("01", "02", "03", "04", "05", "06", "17")
 """The lessons whose requirements draw from no pool, so that all their cases can be recorded."""

@@ -12,7 +12,6 @@ from typing import Any
 
 import pytest
 
-from consensus_lab.board.narrator.values import written
 from consensus_lab.check import explore
 from consensus_lab.check.engine.freeze import freeze_process
 from consensus_lab.check.fuzz import Campaign
@@ -25,6 +24,7 @@ from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.freezing import freeze_state
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.state import UnsupportedState
+from consensus_lab.narrator.values import written
 from consensus_lab.sim import Submit, World
 
 

@@ -8,7 +8,7 @@ import pytest
 from click.testing import CliRunner
 
 from consensus_lab.cli import main
-from consensus_lab.scenarios.plugins import descriptor
+from consensus_lab.plugins import descriptor
 from tests.migrations.lists import HERE, unpacked
 
 with tarfile.open(HERE / "generated.tar.xz") as archive:

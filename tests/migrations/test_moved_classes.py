@@ -10,7 +10,7 @@ from consensus_lab.migrations import moved_classes, recipes
 from consensus_lab.migrations.moved_classes import RENAMED, moved_definition
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.scenarios.user_modules import _look_up, load_class
+from consensus_lab.user_code.user_modules import _look_up, load_class
 from tests.migrations.lists import listed, unpacked
 
 

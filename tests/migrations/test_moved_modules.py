@@ -14,10 +14,10 @@ from consensus_lab.grading.loading import load_remainder
 from consensus_lab.grading.projects.used_files import used_file
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.migrations.moved_modules import MOVED, with_present_imports
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_scenario import FILE as SAVED_TEST
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.reference import declared
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.teaching.own_server.own_lock import FILE_TEXT
 from consensus_lab.zookeeper.teaching.simulation.messages import Write
 from tests.conftest import REPO

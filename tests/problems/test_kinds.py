@@ -12,10 +12,10 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.course.steps.path import stops
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.catalogue import protocols
 from consensus_lab.problems import catalogue
 from consensus_lab.problems.catalogue import all_kinds, kinds_by_chapter, problems_of, warm_up
 from consensus_lab.problems.problem import ASKING_FOR_SCHEDULE, BALANCE_OF, Problem
-from consensus_lab.scenarios.plugins.catalogue import protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import SOURCES

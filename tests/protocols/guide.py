@@ -6,7 +6,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from tests.conftest import REPO
 
 GUIDE = (REPO / "consensus_lab" / "protocols" / "AUTHORS_GUIDE.md").read_text("utf-8")

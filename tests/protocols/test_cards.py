@@ -9,8 +9,8 @@ from consensus_lab.board import rules_card as cards
 from consensus_lab.board.rules_card import card_file, card_html, rules_card
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.descriptor import built_in, descriptor
 from consensus_lab.protocols.three_phase_commit.quorum import QuorumCoordinator, QuorumParticipant
-from consensus_lab.scenarios.plugins.descriptor import built_in, descriptor
 
 WITH_CARDS = [name for name in built_in() if card_file(name)]
 each_card = pytest.mark.parametrize("name", WITH_CARDS)

@@ -16,12 +16,12 @@ from consensus_lab.cli import main
 from consensus_lab.cli.scenarios import refuse_unknown_names
 from consensus_lab.installation import offered
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.catalogue import protocols
+from consensus_lab.plugins.chapters import chapters
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.free.experiments import carry_out, typed
 from consensus_lab.scenarios.free.typed import requests_for
-from consensus_lab.scenarios.plugins.catalogue import protocols
-from consensus_lab.scenarios.plugins.chapters import chapters
-from consensus_lab.scenarios.plugins.descriptor import descriptor
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.site import laboratory
@@ -346,7 +346,7 @@ def test_its_rules_may_stand_in_another_module_than_the_package(installed):
 
 
 def test_listing_imports_no_protocol():
-    program = "import sys, consensus_lab.scenarios.plugins.catalogue as c; c.scenario_files(); print(*sys.modules)"
+    program = "import sys, consensus_lab.plugins.catalogue as c; c.scenario_files(); print(*sys.modules)"
     loaded = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout.split()
     assert len(protocols()) >= 12
     assert [name for name in loaded if name.startswith(("consensus_lab.protocols.", "consensus_lab.zookeeper"))] == []

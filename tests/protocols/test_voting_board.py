@@ -2,9 +2,9 @@
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.course.steps.rerun import rerun
+from consensus_lab.plugins.catalogue import part_of
 from consensus_lab.protocols import voting
 from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer
-from consensus_lab.scenarios.plugins.catalogue import part_of
 from consensus_lab.scenarios.scenario import load_scenario
 
 

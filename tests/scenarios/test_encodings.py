@@ -15,8 +15,8 @@ from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import portable_text, python_source, python_text, read_text
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_files import portable_text, python_source, python_text, read_text
+from consensus_lab.user_code.user_modules import load_module
 from tests.cli.test_commands import invoke
 from tests.course.work.students import found_in
 

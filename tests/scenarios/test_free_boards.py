@@ -11,14 +11,14 @@ from consensus_lab.kernel import upon
 from consensus_lab.kernel.failure import leads
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.catalogue import protocols, scenario_files
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.two_phase_commit.messages import State, VoteRequest
 from consensus_lab.protocols.two_phase_commit.participant import Participant
 from consensus_lab.scenarios.free.boards import anew, free_board, free_boards, size_of, variants
 from consensus_lab.scenarios.free.experiments import carry_out, experiments, typed
 from consensus_lab.scenarios.free.typed import examples, receivers
-from consensus_lab.scenarios.plugins.catalogue import protocols, scenario_files
-from consensus_lab.scenarios.plugins.descriptor import descriptors
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import World

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.scenarios.progress import blocked, described, held_up, meetings, waits
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Crash, Pause, World

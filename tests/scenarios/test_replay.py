@@ -8,8 +8,8 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.two_phase_commit import cast
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.replay import Replayed, load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
 

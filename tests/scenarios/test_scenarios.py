@@ -6,8 +6,8 @@ import pytest
 
 from consensus_lab.kernel import invariant
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.catalogue import make_cast, protocols, scenario_files, scenario_path
 from consensus_lab.protocols.two_phase_commit import cast
-from consensus_lab.scenarios.plugins.catalogue import make_cast, protocols, scenario_files, scenario_path
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import Performance, Scenario, load_scenario
 from consensus_lab.scenarios.script_runner import Stage

@@ -10,11 +10,11 @@ import pytest
 from consensus_lab.kernel import message
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.free.boards import free_board, free_boards
 from consensus_lab.scenarios.free.experiments import carry_out, typed
 from consensus_lab.scenarios.free.typed import sole_receiver, submits
 from consensus_lab.scenarios.free.written_requests import with_declared_types
-from consensus_lab.scenarios.plugins.catalogue import words_of
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded, steps_of
 

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterable
 
 from consensus_lab.kernel.notation import without_defaults
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 
 
 def digest_of(lines: Iterable[str], protocol: str) -> str:

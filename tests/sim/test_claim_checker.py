@@ -10,7 +10,7 @@ from consensus_lab.grading.exercise_checks import perform
 from consensus_lab.kernel import Invariant, View
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.invariant import summary
-from consensus_lab.scenarios.plugins.catalogue import protocol, words_of
+from consensus_lab.plugins.catalogue import protocol, words_of
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import World

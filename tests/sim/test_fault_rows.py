@@ -9,11 +9,11 @@ import pytest
 
 from consensus_lab.kernel import Context, Disconnected, Links
 from consensus_lab.protocols.two_phase_commit import cast
-from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.sim import Deliver, Fire, Sync, World, WorldTrace
 from consensus_lab.sim.chance import Distribution, Exponential, HeavyTail, Uniform, unit
 from consensus_lab.sim.conditions import Conditions
 from consensus_lab.sim.pickers import Seeded, play
+from consensus_lab.user_code.user_modules import load_class
 from tests.sim import seeded
 from tests.sim.worlds import Gossip, Kept, Ping, Wake, after, gossip, process
 

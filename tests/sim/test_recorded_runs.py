@@ -5,7 +5,7 @@ These are the runs of commit 8fc0a9f. A run may change only together with its pr
 
 import pytest
 
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.sim.conditions import CALM, ROUGH, STORMY, Conditions
 from consensus_lab.sim.pickers import Seeded, play

@@ -14,7 +14,7 @@ import pytest
 from consensus_lab import cli as command_line
 from consensus_lab.course.steps.path import stops
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.site.build import SOURCES, build, unindent_menus
 from consensus_lab.site.cache.parts import make
 from consensus_lab.site.edition import Edition

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.site.figures import FOLDER, figure_files, file_stem
 from tests.language.sentences.untranslated import english_phrases
 from tests.site.packed_scripts import data_in

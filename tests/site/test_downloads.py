@@ -8,7 +8,7 @@ import grimp
 import pytest
 
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.plugins.descriptor import PACKAGE, built_in
+from consensus_lab.plugins.descriptor import PACKAGE, built_in
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser.worker import read_sentences
 from consensus_lab.site.downloads import Role, own_files, role_of, roles_of_course, without_prose

@@ -14,12 +14,12 @@ from consensus_lab.board import costs
 from consensus_lab.board.costs import cost_table, polynomial, written
 from consensus_lab.kernel import Cost
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.election.peer import Peer
 from consensus_lab.protocols.two_phase_commit import coordinator, messages, participant
 from consensus_lab.protocols.two_phase_commit.messages import State
 from consensus_lab.protocols.two_phase_commit.teaching.wrong_variants import AbortsAfterACrash
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.excerpts import excerpt
 from consensus_lab.site.figures import data_script, figure, figure_files, file_stem, performed, scenario_list

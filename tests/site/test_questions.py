@@ -4,7 +4,7 @@ import pytest
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.figures import performed
 from tests.site.conftest import look

@@ -2,8 +2,8 @@
 
 import pytest
 
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.two_phase_commit.teaching.concurrency_sets import concurrency_table, structure
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.pages import expand
 
 pytestmark = pytest.mark.long

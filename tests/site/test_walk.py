@@ -22,7 +22,7 @@ from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import Select
 
-from consensus_lab.board.narrator.steps import sentence
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.site.browser.live_story import LiveStory
 from tests.site.conftest import look
 from tests.site.player import STARTS, in_playground

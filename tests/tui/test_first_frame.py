@@ -31,7 +31,7 @@ NEVER_IN_FIRST_FRAME = (
 )
 NOT_FOR_START_PAGE = (
     "sim",
-    "board.narrator",
+    "narrator",
     "protocols",
     "board.deck",
     "board.terminal",

@@ -10,7 +10,7 @@ import pytest
 import consensus_lab.tui
 from consensus_lab import sim
 from consensus_lab.kernel.notation import vocabulary
-from consensus_lab.scenarios.plugins.catalogue import protocols, words_of
+from consensus_lab.plugins.catalogue import protocols, words_of
 
 pytestmark = pytest.mark.long
 

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.conditions import STORMY
 from consensus_lab.sim.pickers import Seeded

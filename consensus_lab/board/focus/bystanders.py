@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 
-from consensus_lab.board.narrator.stuck import named_in
 from consensus_lab.board.slide import Card, Scene, is_at_stake, words_of
 from consensus_lab.kernel import Address
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import called
 from consensus_lab.presentation.picture import Chip, Diagram, Grid
 

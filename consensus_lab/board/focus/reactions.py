@@ -14,11 +14,11 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from consensus_lab.board.narrator.events import content_of
 from consensus_lab.board.slide import Arrow, Scene
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import CLIENT
 from consensus_lab.kernel.context import Decide
+from consensus_lab.narrator.events import content_of
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.presentation.picture import Thought
 from consensus_lab.sim import Deliver, Fire, Submit, World, WorldStep

@@ -9,7 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 
 from consensus_lab.language.sentences import language
-from consensus_lab.scenarios.plugins.descriptor import descriptors
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.scenarios.reading_once import once_per_reading
 
 SUFFIXES = (".lecture", ".lecture.txt")  # Notepad adds .txt

@@ -8,7 +8,7 @@ from consensus_lab.board.lectures.reading import Lecture, lecture_path, load_lec
 from consensus_lab.board.lectures.runs import played
 from consensus_lab.scenarios.saved_files import Stamp, stamp_of
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.scenarios.user_modules import split_reference
+from consensus_lab.user_code.user_modules import split_reference
 
 
 class LectureFiles:

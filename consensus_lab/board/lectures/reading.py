@@ -26,10 +26,10 @@ from consensus_lab.board.text import printable, width_of
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.usual_names import spelled_out
 from consensus_lab.scenarios.narration import BadPoll, Poll, read_poll
-from consensus_lab.scenarios.plugins.usual_names import spelled_out
 from consensus_lab.scenarios.releases import current_release, read_release
-from consensus_lab.scenarios.user_files import nearest, read_text, suggest, whole_number
+from consensus_lab.user_code.user_files import nearest, read_text, suggest, whole_number
 
 FORMAT = 5
 FIRST_LINE = f"consensus-lab lecture {FORMAT}"

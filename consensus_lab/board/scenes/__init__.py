@@ -11,7 +11,6 @@ from itertools import permutations, product
 from math import ceil
 
 from consensus_lab.board.groups import with_groups
-from consensus_lab.board.narrator.stuck import split_of
 from consensus_lab.board.partition_sides import verdicts_of
 from consensus_lab.board.scenes.arrows import AND_OTHERS, dated, is_inside_a_client
 from consensus_lab.board.slide import Arrow, Card, Scene
@@ -20,6 +19,7 @@ from consensus_lab.board.style import elected_leaders, role_of
 from consensus_lab.board.topics import ALL_TOPICS, Topics, limited_to
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.picture import Arrival, Board, Chip, Diagram, Grid, Meaning, Standing, Thought, Tree
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.sim import World

@@ -8,13 +8,13 @@ from math import inf
 from typing import NamedTuple
 
 from consensus_lab.board.branch_rounds import TOGETHER
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Cast, Violation
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
+from consensus_lab.plugins.descriptor import Alarm, built_in, descriptor_of
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.scenarios.free.offered import experiments_of
-from consensus_lab.scenarios.plugins.descriptor import Alarm, built_in, descriptor_of
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.sim.failures import FailedInvariant
 from consensus_lab.sim.faults import Drop, Wipe

@@ -9,16 +9,16 @@ from typing import Any, NamedTuple
 
 from consensus_lab.board.branch_rounds import Phase
 from consensus_lab.board.groups import arrows_between_groups
-from consensus_lab.board.narrator.events import content_of, is_heartbeat
-from consensus_lab.board.narrator.own_designs import with_field_names
 from consensus_lab.board.slide import Arrow, Fate, Sent
 from consensus_lab.board.speech import answer_of, speech_of, token_of
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Disconnected, Send
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.narrator.events import content_of, is_heartbeat
+from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.plugins.stand_ins import StandIn
 from consensus_lab.presentation.picture import QUIET, Board, Standing
 from consensus_lab.scenarios.costs import left
-from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import Delay, Drop, Duplicate, InterruptedSending, Reset, sent_by
 from consensus_lab.sim.network import Link

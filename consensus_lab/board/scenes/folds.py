@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from consensus_lab.board.narrator.events import content_of, is_heartbeat
 from consensus_lab.board.scenes.arrows import arrow_of_step, is_client, slot_of
 from consensus_lab.board.slide import Arrow
 from consensus_lab.kernel import Address, Disconnected, Send
+from consensus_lab.narrator.events import content_of, is_heartbeat
 from consensus_lab.sim import Choice, Deliver, Submit, World, WorldStep
 from consensus_lab.sim.faults import Drop
 from consensus_lab.sim.network import Link

@@ -15,7 +15,6 @@ from difflib import get_close_matches
 from pathlib import Path
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.stuck import split_of
 from consensus_lab.board.scenes import links_in_words
 from consensus_lab.board.slide import failure_beside
 from consensus_lab.board.stills.events import ARRIVES, Reading, StillEvent, callers_in, events_of, plain_line
@@ -26,12 +25,13 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_english, language, tr, translated
 from consensus_lab.language.toml_text import parsed_toml
+from consensus_lab.narrator.stuck import split_of
+from consensus_lab.plugins.catalogue import scenario_name
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import Chip, Look, Tone
-from consensus_lab.scenarios.plugins.catalogue import scenario_name
 from consensus_lab.scenarios.scenario import Performance
-from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim.network import Link
+from consensus_lab.user_code.user_files import read_text, suggest
 
 ALWAYS = ("span", "down", "cut", "violation")
 """The kinds of events without which a picture would mislead. They are drawn even if the plan's `show` omits them.

@@ -10,7 +10,6 @@ from collections.abc import Container, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from typing import Literal, NamedTuple
 
-from consensus_lab.board.narrator.own_designs import with_field_names
 from consensus_lab.board.slide import is_at_stake
 from consensus_lab.board.speech import answer_of
 from consensus_lab.board.style import style_of
@@ -18,6 +17,8 @@ from consensus_lab.board.text import without_remark
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected, Send
 from consensus_lab.kernel.display import NOTHING, read_briefly
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.plugins.stand_ins import StandIn
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import PENCIL, Board, Chip, Grid, Standing, Tree
@@ -25,7 +26,6 @@ from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.progress import waits
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.spacetime import Arrow, SpaceTime
-from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Fire, Reset, Submit, Wipe, World, WorldStep
 
 Kind = Literal[

@@ -23,8 +23,6 @@ from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.drawn import drawn_in_flight, is_among, waiting_state
-from consensus_lab.board.narrator.own_designs import with_field_names
-from consensus_lab.board.narrator.stuck import named_in
 from consensus_lab.board.overlap import terms_of
 from consensus_lab.board.scenes.arrows import AND_OTHERS
 from consensus_lab.board.slide import Arrow
@@ -39,6 +37,8 @@ from consensus_lab.board.stills.rounds import RoundEvents
 from consensus_lab.board.text import name_in
 from consensus_lab.kernel import CLIENT, Address, Cast, Disconnected, Links
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.narrator.stuck import named_in
 from consensus_lab.presentation.facts import SENTENCE_END
 from consensus_lab.presentation.picture import Chip
 

@@ -13,13 +13,13 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.narrator.rounds import FINISHED
 from consensus_lab.board.overlap import has_most_of, terms_of
 from consensus_lab.board.stills.event_rows import is_crash
 from consensus_lab.board.stills.events import RESULT, StillEvent
 from consensus_lab.board.text import width_of
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.rounds import FINISHED
 from consensus_lab.presentation.facts import DETAIL, SENDERS, SENTENCE_END, USUAL, WHO, Fact, called, told
 from consensus_lab.sim import Crash, Deliver, Fire, Submit, Sync
 from consensus_lab.sim.faults import Recover

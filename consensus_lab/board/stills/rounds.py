@@ -12,8 +12,6 @@ from string import ascii_uppercase
 
 from consensus_lab.board.branch_rounds import LONGEST
 from consensus_lab.board.deck import Deck, shows_real_servers
-from consensus_lab.board.narrator.own_designs import with_field_names
-from consensus_lab.board.narrator.stuck import split_of
 from consensus_lab.board.scenes.clients import sessions_in
 from consensus_lab.board.speech import answer_of, token_of
 from consensus_lab.board.stills import text_of_cuts, with_fewer_cuts
@@ -30,6 +28,8 @@ from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Address, Disconnected, Send
 from consensus_lab.kernel.state import is_users_class
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.own_designs import with_field_names
+from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.labels import is_heartbeat
 from consensus_lab.presentation.picture import QUIET, Chip, tone_of
 from consensus_lab.sim import Deliver, Drop, Submit, World, WorldStep

@@ -6,9 +6,9 @@ import re
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.board.slide import Scene
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 
 NAMED_VIOLATION = re.compile(r"(?P<name>[^.。]+?)(?P<colon>: |\N{FULLWIDTH COLON})(?P<witness>.+)", re.DOTALL)
 """Most alarms begin with the name of the failure, as in "✗ Two leaders: s1 and s3 are leaders of term 1"."""

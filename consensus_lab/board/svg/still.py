@@ -19,8 +19,6 @@ from itertools import groupby, islice, pairwise, product
 from math import copysign, inf
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.rounds import duration
-from consensus_lab.board.narrator.stuck import split_of
 from consensus_lab.board.stills import Still, in_words
 from consensus_lab.board.stills.events import ARRIVES, StillEvent
 from consensus_lab.board.svg.parts import meets_box
@@ -43,6 +41,8 @@ from consensus_lab.board.svg.shapes import (
 )
 from consensus_lab.board.svg.still_table import drawn_tables
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import duration
+from consensus_lab.narrator.stuck import split_of
 from consensus_lab.presentation.picture import Chip
 
 MARGIN_NOTES = 190

@@ -21,15 +21,6 @@ from enum import Enum
 from itertools import pairwise
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.events import content_of
-from consensus_lab.board.narrator.lines import MARGIN, WIDTH, Line, Weight, fitting, with_second_lines, within
-from consensus_lab.board.narrator.origins import Origins
-from consensus_lab.board.narrator.runs import RunNarration, facts_of
-from consensus_lab.board.narrator.sources import Sources, sources_of
-from consensus_lab.board.narrator.steps import sentence
-from consensus_lab.board.narrator.stuck import all_sleep, hopeless, last_timers, late_timers
-from consensus_lab.board.narrator.suspects import Suspect, suspect_in
-from consensus_lab.board.narrator.values import Detail, written
 from consensus_lab.check.fuzz.shortening import Stall, changes_process
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, Process, Service, SetTimer
@@ -40,6 +31,15 @@ from consensus_lab.kernel.trace import NO_RULE, SECOND
 from consensus_lab.language import line_breaks
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.narrator.events import content_of
+from consensus_lab.narrator.lines import MARGIN, WIDTH, Line, Weight, fitting, with_second_lines, within
+from consensus_lab.narrator.origins import Origins
+from consensus_lab.narrator.runs import RunNarration, facts_of
+from consensus_lab.narrator.sources import Sources, sources_of
+from consensus_lab.narrator.steps import sentence
+from consensus_lab.narrator.stuck import all_sleep, hopeless, last_timers, late_timers
+from consensus_lab.narrator.suspects import Suspect, suspect_in
+from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.server_logs import all_fields, fields_on_disk, parts_of
 from consensus_lab.sim import Deliver, Fire, Pick, Recover, World, WorldStep
 from consensus_lab.sim.coverage import received_by

@@ -47,12 +47,12 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.failure import unknown_receiver_error
 from consensus_lab.kernel.notation import render
-from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.coverage import watcher
 from consensus_lab.sim.lazy_copy import completed, lazy_copy
 from consensus_lab.sim.machine import Armed, Disk, Machine, booted, microseconds
+from consensus_lab.user_code.breakpoints import breakpoints
 
 # -- events ------------------------------------------------------------------------------------------------------------
 # Events are compared by identity, which makes them fast dictionary keys. So code that uses them as keys must create

@@ -17,12 +17,12 @@ from consensus_lab.check.linearizability.service import ModelService, history_in
 from consensus_lab.kernel import CLIENT, Cast, Decide, Send
 from consensus_lab.kernel.trace import BadText
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.descriptor import descriptor_of, descriptors
 from consensus_lab.scenarios.costs import left
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of, descriptors
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.targets import steps_of_target
-from consensus_lab.scenarios.user_files import read_text
 from consensus_lab.sim import Submit, World, WorldStep
+from consensus_lab.user_code.user_files import read_text
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,7 @@ from consensus_lab.check.linearizability.history import Operation
 from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import course_then_others
+from consensus_lab.plugins.descriptor import course_then_others
 
 Effect = tuple[Hashable, Any] | None
 """The next state and the answer; None if the call is impossible in this state."""

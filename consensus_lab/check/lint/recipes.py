@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
 from consensus_lab.check.lint.source import Finding, Rule, Source, findings_of
-from consensus_lab.scenarios.plugins.descriptor import first_with
+from consensus_lab.plugins.descriptor import first_with
 
 
 @dataclass(frozen=True)

@@ -27,13 +27,13 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import write_parameters
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import has_cast, part_of
-from consensus_lab.scenarios.plugins.descriptor import PACKAGE, is_ours
+from consensus_lab.plugins.catalogue import has_cast, part_of
+from consensus_lab.plugins.descriptor import PACKAGE, is_ours
 from consensus_lab.scenarios.scenario import scenarios_in
 from consensus_lab.scenarios.targets import cast_of, classes_that_play
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import classes_in, line_of, load_module
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import classes_in, line_of, load_module
 
 PATIENCE = 60.0  # seconds for the run in another interpreter
 HASH_SEEDS = ("1", "2")  # With these, two interpreters iterate over a set of texts in different orders.

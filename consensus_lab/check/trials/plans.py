@@ -17,8 +17,8 @@ from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.plugins.catalogue import NO_REQUESTS, make_cast, protocol, scenario_files
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor, descriptor_of
+from consensus_lab.plugins.catalogue import NO_REQUESTS, make_cast, protocol, scenario_files
+from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import TextScript, read_beats
 

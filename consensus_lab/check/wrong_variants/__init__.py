@@ -21,8 +21,8 @@ from typing import Any
 from consensus_lab.check.wrong_variants.story_files import UP_TO, file_of_wrong_answers, find_story, script_of
 from consensus_lab.kernel import Invariant, Process
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import protocol as package_of
-from consensus_lab.scenarios.plugins.descriptor import descriptor
+from consensus_lab.plugins.catalogue import protocol as package_of
+from consensus_lab.plugins.descriptor import descriptor
 
 
 @dataclass(frozen=True)

@@ -7,8 +7,8 @@ from typing import Any
 from consensus_lab.check import Exploration, explore
 from consensus_lab.check.wrong_variants import Mutant
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol as package_of
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import protocol as package_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.script import TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import WorldTrace

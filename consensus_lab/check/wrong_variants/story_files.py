@@ -28,8 +28,8 @@ from pathlib import Path
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.typed_text import key_of, plain
-from consensus_lab.scenarios.plugins.catalogue import make_cast, scenario_path
-from consensus_lab.scenarios.plugins.descriptor import descriptor
+from consensus_lab.plugins.catalogue import make_cast, scenario_path
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.scenarios.script_header import header_of
 
 UP_TO = "up to: "

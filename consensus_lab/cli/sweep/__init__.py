@@ -59,11 +59,11 @@ from consensus_lab.grading.lessons import course, find_lesson, with_lesson_in
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.scenarios.script_runner import CannotStart, switched_on
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import whole_number
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_files import whole_number
 
 MOST_SEEDS = 10_000_000
 JSON_REPORT = json_in_format("consensus-lab-sweep")

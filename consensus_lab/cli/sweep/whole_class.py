@@ -49,7 +49,7 @@ from consensus_lab.grading.lessons import Lesson, course
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import in_clauses, language, tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 TABLE_OPTIONS = ("csv", "gradebook")
 """The outputs in which a teacher may correct a grade."""

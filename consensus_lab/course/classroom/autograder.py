@@ -31,7 +31,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report, gradescope, suspicion
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import python_name
+from consensus_lab.user_code.user_files import python_name
 from consensus_lab.whole_files import write_whole
 
 # By default Gradescope gives a container 768 MB, and ends it after ten minutes. Our own limits are lower, because they

@@ -21,7 +21,7 @@ from consensus_lab.course.classroom.worksheet import Worksheet
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode, encoding_of, line_of_error
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import cleaned, read_whole
+from consensus_lab.user_code.user_files import cleaned, read_whole
 
 Rows = list[list[str]]
 

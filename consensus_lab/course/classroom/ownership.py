@@ -40,7 +40,7 @@ from consensus_lab.course.work.reader import may_be_work, read_work
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import python_name
+from consensus_lab.user_code.user_files import python_name
 
 NAME_ENDING = re.compile(r"(\.json)?\.\w+$", re.IGNORECASE)  # Windows may have added .txt to the name of an export.
 PACK_ENDING = re.compile(r"-(consensus-lab|\d\d_[a-z_]+)( ?\(\d+\))?$")

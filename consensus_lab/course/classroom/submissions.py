@@ -20,7 +20,7 @@ from consensus_lab.course.classroom.ownership import Collector, Submission
 from consensus_lab.course.work.answers import Answers, Work, is_named_exercise
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.scenarios.reading_once import reading_once
-from consensus_lab.scenarios.user_files import portable_text
+from consensus_lab.user_code.user_files import portable_text
 
 NO_SUBMISSION = (
     "there is no submission here: expected packs, files named STUDENT.py, or folders that contain STUDENT/exercise.py"

@@ -25,11 +25,11 @@ from consensus_lab.grading.runner.control import NO_SUCH_NAME, is_crash
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel import Address
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import RECIPE
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.plugins.catalogue import RECIPE
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.sim import Submit
 from consensus_lab.sim.conditions import Conditions
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 def problems_of(

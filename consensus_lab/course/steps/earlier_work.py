@@ -12,7 +12,7 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 
 
 class EarlierFile(NamedTuple):

@@ -17,7 +17,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.reading_once import once_per_reading
 from consensus_lab.scenarios.releases import read_release
-from consensus_lab.scenarios.user_files import read_text, suggest
+from consensus_lab.user_code.user_files import read_text, suggest
 
 SIDES = ("client", "library", "server", "store")
 

@@ -15,8 +15,8 @@ from consensus_lab.course.turns.files import load_story, load_turn
 from consensus_lab.course.turns.moments import moment_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.descriptor import descriptors
-from consensus_lab.scenarios.user_modules import CurrentSource, files_of
+from consensus_lab.plugins.descriptor import descriptors
+from consensus_lab.user_code.user_modules import CurrentSource, files_of
 
 
 def missing_for_students(lesson: Lesson, step: Step) -> list[Path]:

@@ -21,7 +21,6 @@ from types import ModuleType
 from typing import NamedTuple
 
 from consensus_lab.board.deck import Deck, StoryNarration
-from consensus_lab.board.narrator.stuck import named_in
 from consensus_lab.check.trials import RAISES, EditTrial, ExhaustiveTrial, TrialOutcome
 from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.course.steps.files import steps_of
@@ -40,17 +39,18 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.invariant import Violation
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.stuck import named_in
+from consensus_lab.plugins.catalogue import NO_REQUESTS, RECIPE, make_cast, protocol, recast
 from consensus_lab.presentation.facts import with_articles
 from consensus_lab.presentation.picture import Thought
-from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.free.boards import without_script
-from consensus_lab.scenarios.plugins.catalogue import NO_REQUESTS, RECIPE, make_cast, protocol, recast
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_module
 
 NO_RUNS = "The simulator has no place for {name}, so there is no whole run to search."
 NONE_FOUND = (

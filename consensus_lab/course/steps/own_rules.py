@@ -23,11 +23,11 @@ from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import cast_words, quoted
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import RECIPE, make_cast, part_of, roles
+from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
-from consensus_lab.scenarios.plugins.catalogue import RECIPE, make_cast, part_of, roles
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import Scenario
-from consensus_lab.scenarios.user_modules import is_recipe
+from consensus_lab.user_code.user_modules import is_recipe
 from consensus_lab.whole_files import write_whole
 
 FILE = "my_rules.py"
@@ -38,7 +38,7 @@ from importlib import import_module
 from pathlib import Path
 
 from consensus_lab.course.steps.own_rules import joined, listing, without
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 exercise = load_module(Path(__file__).absolute().parents[1] / {exercise!r})
 '''

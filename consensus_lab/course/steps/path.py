@@ -10,7 +10,7 @@ from consensus_lab.course.steps.units import Unit, has_steps, listed_units, unit
 from consensus_lab.grading.lessons import PATH, Lesson, course, lessons
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem, descriptor, from_toml
+from consensus_lab.plugins.descriptor import OwnSystem, descriptor, from_toml
 from consensus_lab.scenarios.reading_once import once_per_reading
 
 

@@ -10,7 +10,6 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
-from consensus_lab.board.narrator.events import content_of, is_heartbeat
 from consensus_lab.course.steps.files import Step
 from consensus_lab.course.steps.rerun import Rerun, first_violation, rerun, unmet_goals
 from consensus_lab.course.turns.files import load_story
@@ -23,15 +22,16 @@ from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.events import content_of, is_heartbeat
+from consensus_lab.plugins.catalogue import recast
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.narration import AS_A_BRANCH, Fold
-from consensus_lab.scenarios.plugins.catalogue import recast
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import CannotStart
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.sim import Deliver, Drop, RuleFailed, Sync, World
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_class
 
 
 @dataclass(frozen=True)

@@ -12,8 +12,8 @@ from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.course.steps import pacing
 from consensus_lab.kernel import Address, Cast, Violation
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.free.typed import picker_after
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import Choice, Deliver, Fire, Pick, RuleFailed, World, WorldStep

@@ -13,10 +13,10 @@ from consensus_lab.course.steps.files import Arrow, Diagram, Step, steps_of
 from consensus_lab.grading.lessons import STEPS, UNITS, Exercise, Lesson, course, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins.descriptor import from_toml
-from consensus_lab.scenarios.plugins.usual_names import protocol_called
+from consensus_lab.plugins.descriptor import from_toml
+from consensus_lab.plugins.usual_names import protocol_called
 from consensus_lab.scenarios.reading_once import once_per_reading
-from consensus_lab.scenarios.user_files import suggest
+from consensus_lab.user_code.user_files import suggest
 
 
 class LessonStep(NamedTuple):

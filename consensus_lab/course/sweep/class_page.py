@@ -22,8 +22,8 @@ from consensus_lab.course.sweep.work import Row
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import writing
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios import syntax_trees
 from consensus_lab.sim.trace_files import command
+from consensus_lab.user_code import syntax_trees
 
 MAX_FAILURES = 10
 """The page shows this many of the most frequent failures."""

@@ -45,11 +45,11 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose, temporary_choice
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import language, tr
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.scenarios.targets import cast_of
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_files import python_text, read_text
-from consensus_lab.scenarios.user_modules import files_of
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_files import python_text, read_text
+from consensus_lab.user_code.user_modules import files_of
 
 
 @dataclass(frozen=True)

@@ -35,7 +35,7 @@ from consensus_lab.grading.workbook import writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import encoding_of
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import read_at_most, read_text
+from consensus_lab.user_code.user_files import read_at_most, read_text
 
 FORMAT = "consensus-lab-results"
 VERSION = 1

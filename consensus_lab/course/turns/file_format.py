@@ -7,9 +7,9 @@ from pathlib import Path
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.toml_text import parsed_toml
-from consensus_lab.scenarios.plugins.descriptor import from_toml
+from consensus_lab.plugins.descriptor import from_toml
 from consensus_lab.scenarios.releases import STORY_NAME, current_release, is_archived, read_release
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 FORMAT = 2
 """The format in which turns and their stored runs are written. Format 1 recorded neither its number nor its release."""

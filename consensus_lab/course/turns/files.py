@@ -19,12 +19,12 @@ from consensus_lab.course.turns.file_format import (
     read_keys,
 )
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.descriptor import descriptor, descriptors
+from consensus_lab.plugins.descriptor import descriptor, descriptors
 from consensus_lab.scenarios.released_stories import named_scenario
 from consensus_lab.scenarios.releases import current_release, read_release
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import Beat, read_beats
-from consensus_lab.scenarios.user_files import read_text, suggest
+from consensus_lab.user_code.user_files import read_text, suggest
 
 RUN_HEADER = re.compile(r"(?P<key>format|release) ?[:：] ?(?P<value>.*)", re.IGNORECASE)
 FOLDER = "turns"

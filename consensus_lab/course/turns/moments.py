@@ -13,13 +13,13 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import recast
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor_of
+from consensus_lab.plugins.catalogue import recast
+from consensus_lab.plugins.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.user_modules import load_class, located
 from consensus_lab.sim import Choice, Deliver, Fire, Impossible, Recover, RuleFailed, Submit, World, WorldStep
+from consensus_lab.user_code.user_modules import load_class, located
 
 OCCURRENCE = re.compile(r"(?P<beginning>.*?)(?: +#(?P<number>[1-9][0-9]{0,3}))?")
 """The key `before` of a turn, such as "deliver p1 -> coordinator Yes" or "fire p2 DecisionOverdue #2"."""

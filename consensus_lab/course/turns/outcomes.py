@@ -11,9 +11,9 @@ from consensus_lab.course.turns.moments import Moment
 from consensus_lab.course.turns.stalls import misses_goal
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.narration import Fold
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import TextScript
 from consensus_lab.sim import Sync

@@ -12,8 +12,8 @@ from typing import Protocol, runtime_checkable
 from consensus_lab.kernel import Address, Cast, Process
 from consensus_lab.kernel.cast import PACKAGE_PREFIX, cast_words, protocol_reference
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import PART, RECIPE, roles
-from consensus_lab.scenarios.plugins.descriptor import TEACHING, descriptor_of
+from consensus_lab.plugins.catalogue import PART, RECIPE, roles
+from consensus_lab.plugins.descriptor import TEACHING, descriptor_of
 
 
 @runtime_checkable

@@ -18,8 +18,8 @@ from consensus_lab.course.turns.files import Move
 from consensus_lab.course.turns.moments import Moment
 from consensus_lab.kernel import Links
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.claims import read_claim
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
 from consensus_lab.sim import Choice, Crash, Pick, Reset, RuleFailed, World, WorldStep
 
 MOST_STATES = 10_000

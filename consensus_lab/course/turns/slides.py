@@ -19,7 +19,7 @@ from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.course.turns.viewpoint import slide_of
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.scenarios.narration import Poll
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.user_code.time_limit import rule_limit
 
 Stage = Literal["question", "pointing", "run", "verdict", "after a run", "answer"]
 

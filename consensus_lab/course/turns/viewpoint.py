@@ -7,7 +7,6 @@ from dataclasses import replace
 
 from consensus_lab.board import scenes
 from consensus_lab.board.changes import without_lines_in_diagram
-from consensus_lab.board.narrator.events import content_of
 from consensus_lab.board.scenes.arrows import arrows_of
 from consensus_lab.board.slide import Arrow, Card, Frame, Scene, Slide
 from consensus_lab.board.style import style_of
@@ -16,6 +15,7 @@ from consensus_lab.course.turns.moments import Moment
 from consensus_lab.kernel import CLIENT, Address, Disconnected
 from consensus_lab.kernel.node import Node
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.narrator.events import content_of
 from consensus_lab.presentation.facts import called
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Standing, restored, tone_of
 from consensus_lab.sim import Deliver, Fire, Recover, World

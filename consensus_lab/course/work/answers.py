@@ -23,7 +23,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.course_files import is_earlier_starting_code
-from consensus_lab.scenarios.user_files import portable_text, python_name, read_text
+from consensus_lab.user_code.user_files import portable_text, python_name, read_text
 
 AMBIGUOUS = "there are several files for lesson {lesson}, and it is not clear which one counts: {files}"
 UNKNOWN_LESSONS = "none of these files says which lesson it belongs to, so it is not clear which one counts: {files}"

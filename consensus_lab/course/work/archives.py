@@ -22,7 +22,7 @@ from consensus_lab.course.work.course_files import LANDMARKS, LESSON_FOLDER, Lay
 from consensus_lab.grading.workbook import PRIVATE
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import decoded, python_name
+from consensus_lab.user_code.user_files import decoded, python_name
 
 MOST_OF_A_STUDENT = 5_000_000
 """The bytes of Python files that one student's work may have, in whatever form it comes."""

@@ -16,7 +16,7 @@ from pathlib import Path
 from consensus_lab.grading.lessons import PATH, SOLUTIONS, WRONG, Lesson, course, is_secret, lessons, named_in
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.migrations.course_files import is_released_solution
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 Parts = tuple[str, ...]
 """A path below the top of a folder or zip."""

@@ -15,7 +15,7 @@ from consensus_lab.grading import workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.noted_passes import has_note
-from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.user_code.user_files import decoded
 
 VERSION = 1
 LONGEST_NAME = 83

@@ -37,7 +37,7 @@ from consensus_lab.grading.projects.used_files import own_modules
 from consensus_lab.grading.workbook import ORIGINAL, PRIVATE, Workbook, local_copy, relative_to_cwd, start, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:

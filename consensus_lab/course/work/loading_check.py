@@ -12,7 +12,7 @@ from consensus_lab.course.work.progress import half_written_notes
 from consensus_lab.grading.exercise_text import Remainder
 from consensus_lab.grading.loading import load_remainder
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 
 class LoadingCheck(NamedTuple):

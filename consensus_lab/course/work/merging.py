@@ -31,7 +31,7 @@ from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.projects.used_files import is_of_used_lesson, own_modules
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 ADDED = "Added to your answers in {file}: {names}."
 ADDED_WHOLE = "{file} now has the imported work."  # A project has no separate answers.

@@ -27,7 +27,7 @@ from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_ch
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, decoded, line_with_stray_byte, read_text, read_whole
+from consensus_lab.user_code.user_files import MOST_CHARACTERS, decoded, line_with_stray_byte, read_text, read_whole
 
 FORMAT = "consensus-lab-pack"
 ONE_LESSON = 1

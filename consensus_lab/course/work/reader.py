@@ -29,7 +29,7 @@ from consensus_lab.grading.projects.used_files import handed_in_as
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.reading_once import reading_once
-from consensus_lab.scenarios.user_files import python_name, read_at_most, read_text, read_whole
+from consensus_lab.user_code.user_files import python_name, read_at_most, read_text, read_whole
 
 DEEPEST_ARCHIVE = 3
 """How many archives may enclose each other, as with a pack in a zipped folder that was uploaded in a zip."""

@@ -21,7 +21,7 @@ from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import NOT_UNICODE
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, line_with_stray_byte, read_text, read_whole
+from consensus_lab.user_code.user_files import MOST_CHARACTERS, line_with_stray_byte, read_text, read_whole
 from consensus_lab.whole_files import write_whole
 
 HOW_TO_SEE = "To see the other version of a rule, press Esc and then v in its step's editor."

@@ -26,7 +26,7 @@ from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 WHOLE_LESSON = "This total is for the whole lesson. 'grade --unit {names}' counts only the main steps."
 WITHOUT_STEP = (

@@ -13,7 +13,7 @@ from consensus_lab.course.work.taking import take_answers, take_progress
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 APPENDED = (
     "An earlier version of consensus-lab has saved Python code at the end of {source}. That code was not unpacked, so "

@@ -16,7 +16,7 @@ from consensus_lab.grading.lessons import SOLUTIONS, Exercise, Lesson
 from consensus_lab.grading.workbook import relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 GIVEN_AWAY = (
     "Students can copy the answer to {exercise} from {file}, although it earns points. Ask for a rule that only "

@@ -29,7 +29,7 @@ from consensus_lab.grading.lessons import PACKAGE, Lesson, lessons
 from consensus_lab.grading.originals import original_file
 from consensus_lab.installation import HANDOUT_VERSION
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 WHEEL_DESCRIPTION = "Wheel-Version: 1.0\nGenerator: consensus-lab\nRoot-Is-Purelib: true\nTag: py3-none-any\n"
 REQUIRES = "Requires-Dist: "

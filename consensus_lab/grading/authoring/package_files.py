@@ -16,8 +16,8 @@ from consensus_lab.grading.lesson_files import CLUTTER, NAMED_LIKE_HIDDEN_TESTS,
 from consensus_lab.grading.lessons import HOMES, PACKAGE, PATH, UNITS, Lesson, lessons
 from consensus_lab.grading.originals import original_file
 from consensus_lab.installation import HANDOUT_VERSION
-from consensus_lab.scenarios.plugins.descriptor import FILE as DESCRIPTOR
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.plugins.descriptor import FILE as DESCRIPTOR
+from consensus_lab.user_code.user_files import read_text
 
 SKIPPED = frozenset({"_lessons", "_site", HANDOUT_VERSION.name})
 """What is never copied from the top of the package. `_lessons` is filled again, without the solutions."""

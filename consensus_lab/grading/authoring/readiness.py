@@ -16,7 +16,7 @@ from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 HAS_ANSWERS = (
     "{file} cannot be handed out, because students would get an answer with it: {names}. Take that code out, and run "

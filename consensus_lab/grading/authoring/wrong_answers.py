@@ -27,7 +27,7 @@ from consensus_lab.grading.lessons import EQUIVALENT, SOLUTIONS, WRONG, Exercise
 from consensus_lab.grading.predictions import Prediction, Story
 from consensus_lab.grading.schedules import Adversary, Game
 from consensus_lab.language.line_breaks import summary_line
-from consensus_lab.scenarios.plugins.descriptor import descriptors
+from consensus_lab.plugins.descriptor import descriptors
 
 
 @dataclass(frozen=True)

@@ -1,7 +1,7 @@
 """The picture of a project's failing run. It follows the verdict, and has these sections:
 
 1. One step, with the student's lines that ran in it and the server's fields before and after it. That is the step that
-   raised an exception, or else a guess (`board.narrator.suspects`), as the student's design is unknown to us.
+   raised an exception, or else a guess (`narrator.suspects`), as the student's design is unknown to us.
    If a run makes no progress and no step stands out, a test for a quorum that keeps failing comes first (`quorums`).
 2. The harm in a few lines: what became of a lost entry, what the answers were, or where the run is stuck.
 3. The steps that matter, as a list. Each needs its record, its messages and the fields that it changed, and those don't
@@ -16,11 +16,6 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from consensus_lab.board.narrator.events import happening, sends
-from consensus_lab.board.narrator.lines import WIDTH, Line, Weight, repeated, selection
-from consensus_lab.board.narrator.origins import log_index_of
-from consensus_lab.board.narrator.runs import FAULT_MARK
-from consensus_lab.board.narrator.suspects import Suspect
 from consensus_lab.check.fuzz.counterexample import MAX_RUN_LINES, Counterexample, end_rows, packed
 from consensus_lab.grading.pictures.outline import Focus, last_obstacle, lines_that_make, outline
 from consensus_lab.grading.pictures.paths import PathTracer
@@ -29,12 +24,17 @@ from consensus_lab.grading.pictures.servers import ServerRows, differing, fields
 from consensus_lab.grading.pictures.steps import StepWords
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import happening, sends
+from consensus_lab.narrator.lines import WIDTH, Line, Weight, repeated, selection
+from consensus_lab.narrator.origins import log_index_of
+from consensus_lab.narrator.runs import FAULT_MARK
+from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.presentation.comparison import Comparison, Item, Section
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.server_logs import all_fields, logs_of, opened
 from consensus_lab.scenarios.causes import writes
-from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.sim import Crash, Deliver, Fire, Pick, Recover, RuleFailed, Submit
+from consensus_lab.user_code.time_limit import time_limit
 
 MOST_LINES_WITH_A_GUESS = 18
 """With a step to begin at, the reader needs less of the run."""

@@ -16,8 +16,8 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.tasks import CARD, task_of
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import time_limit
 
 PATIENCE = 2.0  # seconds of CPU time for one picture, which usually takes a hundredth of that
 

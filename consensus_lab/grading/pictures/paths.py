@@ -27,7 +27,7 @@ from consensus_lab.grading.pictures.own_code import OwnCode, Statement, own_code
 from consensus_lab.grading.pictures.values import cut
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import CodePath, PathLine, abridged_heading
-from consensus_lab.scenarios.user_files import python_text
+from consensus_lab.user_code.user_files import python_text
 
 MOST_LINES = 8
 MOST_VALUES = 6

@@ -6,8 +6,8 @@ import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import groupby, zip_longest
 
-from consensus_lab.board.narrator.lines import repeated
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.lines import repeated
 from consensus_lab.presentation.comparison import Action, Row, outside_grid
 from consensus_lab.presentation.picture import Chip
 

@@ -11,14 +11,14 @@ from collections.abc import Collection, Iterator, Sequence
 from enum import Enum
 from itertools import islice
 
-from consensus_lab.board.narrator.clues.terms import TERM_WORDS
-from consensus_lab.board.narrator.lines import fitting
-from consensus_lab.board.narrator.origins import Origins
-from consensus_lab.board.narrator.values import Detail, written
 from consensus_lab.grading.pictures.steps import StepWords, command_text
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.clues.terms import TERM_WORDS
+from consensus_lab.narrator.lines import fitting
+from consensus_lab.narrator.origins import Origins
+from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.comparison import Change
 from consensus_lab.presentation.server_logs import Fields, all_fields, fields_on_disk, logs_of, opened, parts_of
 from consensus_lab.scenarios.causes import fields_read, writes

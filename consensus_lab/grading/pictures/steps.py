@@ -10,10 +10,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
-from consensus_lab.board.narrator.events import happening
-from consensus_lab.board.narrator.lines import fitting
-from consensus_lab.board.narrator.origins import Origins, log_index_of, values_without_index
-from consensus_lab.board.narrator.values import written
 from consensus_lab.grading.pictures.demands import listed
 from consensus_lab.grading.pictures.rows import abridged
 from consensus_lab.kernel import Address, Append, Decide, Decision, Effect, Force, Note, Send, SetTimer
@@ -21,6 +17,10 @@ from consensus_lab.kernel.client import Reply, Request
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.notation import has_fields
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.events import happening
+from consensus_lab.narrator.lines import fitting
+from consensus_lab.narrator.origins import Origins, log_index_of, values_without_index
+from consensus_lab.narrator.values import written
 from consensus_lab.presentation.comparison import Action, action_in_words
 from consensus_lab.presentation.server_logs import parts_of
 from consensus_lab.scenarios.causes import writes

@@ -2,7 +2,7 @@
 
 A rule must not read a clock or random numbers (`Clocks`), flood the network or the memory (`Floods`), or depend on a
 variable that all servers share (`Guards`, with the help of `check.shared_state`). Endless loops are stopped by
-`scenarios.time_limit`, as in every lesson.
+`user_code.time_limit`, as in every lesson.
 
 A broken guard fails the stage, with a sentence that names the rule and its line. The guard raises an error at the end
 of the rule, so that the run ends there. The sentence is also kept in `Guards.broken`, because the student's code may
@@ -44,9 +44,9 @@ from consensus_lab.kernel.notation import field_names
 from consensus_lab.kernel.state import UnsupportedState, attributes_of, is_helper
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.framing import LONGEST
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.time_limit import too_long, was_stopped_while_printing
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.time_limit import too_long, was_stopped_while_printing
+from consensus_lab.user_code.user_files import read_text
 
 # The sentences with which a student's test (a "stage" of the project) fails.
 SHARES = (

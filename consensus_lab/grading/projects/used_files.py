@@ -14,7 +14,7 @@ from consensus_lab.grading.lessons import FILES, PATH, Lesson, find_lesson, is_s
 from consensus_lab.grading.originals import is_only_reworded
 from consensus_lab.grading.own_modules import imported_files
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_text
+from consensus_lab.user_code.user_files import read_text
 
 
 def handed_in_as(lesson: str) -> str:

@@ -58,8 +58,8 @@ from consensus_lab.grading.reports import brief
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.breakpoints import breakpoints
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.breakpoints import breakpoints
 
 if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy

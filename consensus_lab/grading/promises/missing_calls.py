@@ -38,11 +38,11 @@ from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
 from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import unnoticed
 from consensus_lab.scenarios.script import ScriptError
-from consensus_lab.scenarios.user_files import python_source
 from consensus_lab.sim import Sync, World, WorldStep
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.user_files import python_source
 
 if TYPE_CHECKING:
     from consensus_lab.grading.promises.trial import Trial

@@ -29,7 +29,6 @@ from operator import attrgetter
 from types import FrameType
 from typing import Any, NamedTuple
 
-from consensus_lab.board.narrator.rounds import joined, text_of
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.deeds import Deed, deeds_of, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.trial import Trial
@@ -37,7 +36,8 @@ from consensus_lab.kernel import CLIENT, Address, Cast, Context, Recovered, Star
 from consensus_lab.kernel.context import Append, CancelTimer, Decide, Effect, Force, Send, SetTimer
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.stand_ins import with_stand_ins
+from consensus_lab.narrator.rounds import joined, text_of
+from consensus_lab.plugins.stand_ins import with_stand_ins
 
 MOST_TOLD = 6
 """A sentence names at most this many of the things that a node did in one step."""

@@ -10,7 +10,6 @@ from itertools import groupby
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.grading.exercise_checks import begin, perform
 from consensus_lab.grading.failure import Failure, SavedRun
 from consensus_lab.grading.findings import (
@@ -31,10 +30,11 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import files_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import unnoticed
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import RuleFailed
 from consensus_lab.sim.pickers import Seeded
+from consensus_lab.user_code.debugging import unnoticed
 
 if TYPE_CHECKING:
     from hypothesis.strategies import SearchStrategy

@@ -51,8 +51,8 @@ from consensus_lab.grading.pytest_plugin.submission import Submission, exercise_
 from consensus_lab.grading.workbook import PRIVATE, Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
-from consensus_lab.scenarios.time_limit import in_browser
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.time_limit import in_browser
 
 if TYPE_CHECKING:
     from consensus_lab.grading.pytest_plugin.logged_run import LoggedRun

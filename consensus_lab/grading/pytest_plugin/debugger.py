@@ -20,9 +20,9 @@ from typing import Any, NoReturn
 
 import pytest
 
-from consensus_lab.scenarios import time_limit
-from consensus_lab.scenarios.debugging import Quit
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code import time_limit
+from consensus_lab.user_code.debugging import Quit
 
 QUITTING = "Quitting debugger"  # the words of pytest
 

@@ -25,8 +25,8 @@ from consensus_lab.grading.runner.events import CollectedTest
 from consensus_lab.grading.schedules import Adversary
 from consensus_lab.kernel import Process
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.time_limit import processor_time, rule_limit
 from consensus_lab.sim import RuleFailed
+from consensus_lab.user_code.time_limit import processor_time, rule_limit
 
 LIMIT = 20.0  # seconds of CPU time for one test, unless its mark says otherwise; a right answer needs about one second
 STAGE_LIMIT = 120.0  # the same for a project's tests, which normally end much earlier, after a fixed number of events

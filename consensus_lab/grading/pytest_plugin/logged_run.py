@@ -39,10 +39,10 @@ from consensus_lab.grading.runner.imports import finish_imports, import_ahead, i
 from consensus_lab.grading.runner.process_limits import SPAN_TO_EXPLAIN, Watchdog, limit_memory
 from consensus_lab.installation import command_to_install
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.time_limit import in_browser, processor_time
-from consensus_lab.scenarios.user_modules import line_of
 from consensus_lab.sim.coverage import Coverage, watcher
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.time_limit import in_browser, processor_time
+from consensus_lab.user_code.user_modules import line_of
 
 MOST_PRINTED = 2_000  # characters of what a test prints that are kept in the log: the last ones
 OTHER_CASES = (

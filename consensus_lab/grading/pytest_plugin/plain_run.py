@@ -44,8 +44,8 @@ from consensus_lab.grading.workbook import Workbook, relative_to_cwd
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import load_module
 
 DIFFERS = (
     "Your test_exercise.py is older than the lesson's, or has been changed. The points come from the lesson's own "

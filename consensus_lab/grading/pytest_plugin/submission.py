@@ -22,9 +22,9 @@ from consensus_lab.grading.promises.common_errors import missing_rule
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.time_limit import in_browser, time_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.time_limit import in_browser, time_limit
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import load_module
 
 LOADING = 2.0  # seconds of CPU time to import the file; less than the watchdog allows (process_limits.SPAN)
 NO_CLASS = "{file} has no class {kind}. Was it renamed or deleted?"

@@ -31,7 +31,7 @@ from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.net.platforms.processes import end_group, start_group
-from consensus_lab.scenarios.user_files import read_at_most, read_text
+from consensus_lab.user_code.user_files import read_at_most, read_text
 
 PLUGIN = "consensus_lab.grading.pytest_plugin"
 SILENCE = 600.0

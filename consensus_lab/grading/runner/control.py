@@ -29,7 +29,7 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.time_limit import in_browser
+from consensus_lab.user_code.time_limit import in_browser
 
 FAULT = (
     "not judged: this test fails even without your code, so the problem is in the test or in a library ({error}). "

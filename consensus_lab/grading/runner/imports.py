@@ -23,7 +23,7 @@ from pathlib import Path
 from types import CodeType, ModuleType
 
 from consensus_lab.grading.exercise_text import parse
-from consensus_lab.scenarios.user_modules import CurrentSource
+from consensus_lab.user_code.user_modules import CurrentSource
 
 INSTALLED = ("cloudpickle", "consensus_lab", "hypothesis", "kazoo", "sortedcontainers")
 """Our package and the libraries of the grader. The last one is there for hypothesis."""

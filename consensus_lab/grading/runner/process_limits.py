@@ -1,6 +1,6 @@
 """The limits that the operating system enforces on the process in which a student's code runs.
 
-`scenarios.time_limit` stops a loop in Python. It cannot stop a single call into C that never returns, such as
+`user_code.time_limit` stops a loop in Python. It cannot stop a single call into C that never returns, such as
 ``10**10**10``, or a loop that fills the memory. The systems differ in what they offer against those:
 
 - Windows cannot limit CPU time, so wall-clock time is limited instead.
@@ -19,7 +19,7 @@ from contextlib import suppress
 from pathlib import Path
 from types import FrameType
 
-from consensus_lab.scenarios import time_limit
+from consensus_lab.user_code import time_limit
 
 try:
     import resource

@@ -16,7 +16,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import MOST_CHARACTERS, line_with_stray_byte, python_text, read_whole
+from consensus_lab.user_code.user_files import MOST_CHARACTERS, line_with_stray_byte, python_text, read_whole
 
 if TYPE_CHECKING:
     from consensus_lab.grading.reports import Report  # It imports the simulator, which the start page does without.

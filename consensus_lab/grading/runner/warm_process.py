@@ -45,7 +45,7 @@ from consensus_lab.grading.runner.launcher import (
     surroundings,
 )
 from consensus_lab.language.catalogue import choose
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 
 KILLED = -9  # the return code of a process that SIGKILL has ended
 ANSWER = re.compile(rb"<(?P<kind>forked|ended) (?P<number>-?\d{1,9})>")

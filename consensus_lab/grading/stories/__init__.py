@@ -20,7 +20,7 @@ from pathlib import Path
 
 from consensus_lab.check.wrong_variants.story_files import WrittenStory, script_of, stories_in
 from consensus_lab.grading.predictions import Story
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 
 ASK = "ask"
 

@@ -22,7 +22,7 @@ from consensus_lab.net.journal import Journal
 from consensus_lab.net.platforms import event_loop
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.tcp_bus import TcpBus, TcpNetwork
-from consensus_lab.scenarios.plugins.catalogue import make_cast, words_on_the_wire
+from consensus_lab.plugins.catalogue import make_cast, words_on_the_wire
 
 
 def main() -> int:

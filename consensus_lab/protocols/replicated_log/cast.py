@@ -121,7 +121,7 @@ def _default_log() -> type[Process]:
     this shared package must not import any particular protocol.
     """
     # Imported here, because a server or a student's log needs only the messages.
-    from consensus_lab.scenarios.plugins.descriptor import first_with
+    from consensus_lab.plugins.descriptor import first_with
 
     subject = first_with(lambda subject: subject.log, "a replicated log")
     log: type[Process] = subject.code(subject.log)

@@ -13,9 +13,9 @@ from typing import Any
 from consensus_lab.kernel import Address, Cast, Cost
 from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.language.typed_text import key_of
+from consensus_lab.plugins.catalogue import all_protocols, protocol, protocols
+from consensus_lab.plugins.descriptor import Protocol, descriptor_of, load_from_each
 from consensus_lab.scenarios.costs import afresh, settled
-from consensus_lab.scenarios.plugins.catalogue import all_protocols, protocol, protocols
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor_of, load_from_each
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.script_header import header_of
 from consensus_lab.scenarios.script_runner import Unmet

@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from consensus_lab.kernel import Address, Cost, Violation
+from consensus_lab.plugins.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.contrast.players import Player, players
 from consensus_lab.scenarios.contrast.script import ContrastRun, ContrastScript
 from consensus_lab.scenarios.costs import measure, with_the_start, without_heartbeats
-from consensus_lab.scenarios.plugins.descriptor import descriptors, is_ours
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_runner import Unmet
 from consensus_lab.sim import Submit, World

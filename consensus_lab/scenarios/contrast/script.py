@@ -23,15 +23,15 @@ from consensus_lab.kernel.process import can_lead
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.typed_text import key_of, plain, prose
+from consensus_lab.plugins.catalogue import scenario_name
 from consensus_lab.scenarios.contrast.players import Player
-from consensus_lab.scenarios.plugins.catalogue import scenario_name
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.scenarios.script_header import header_of, refuse_too_long
 from consensus_lab.scenarios.script_runner import Unmet, next_time
-from consensus_lab.scenarios.user_files import read_text, suggest
 from consensus_lab.sim import Choice, Crash, Drop, HealAll, Partition, Recover, Submit, World, WorldStep
 from consensus_lab.sim.conditions import CALM
 from consensus_lab.sim.pickers import Picker, Rounds, Seeded, steps_of
+from consensus_lab.user_code.user_files import read_text, suggest
 
 SCRIPTS = Path(__file__).parent / "scripts"
 MOST_STEPS = 3_000

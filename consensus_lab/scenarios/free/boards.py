@@ -15,13 +15,13 @@ from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import RECIPE, make_cast, recast, settings_of
+from consensus_lab.plugins.catalogue import free_boards as free_boards
+from consensus_lab.plugins.descriptor import descriptor, descriptor_of
 from consensus_lab.scenarios.free.offered import MOST, experiments_of
-from consensus_lab.scenarios.plugins.catalogue import RECIPE, make_cast, recast, settings_of
-from consensus_lab.scenarios.plugins.catalogue import free_boards as free_boards
-from consensus_lab.scenarios.plugins.descriptor import descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.scenarios.targets import Parameters, protocol_and_role, with_defaults
-from consensus_lab.scenarios.user_files import suggest
+from consensus_lab.user_code.user_files import suggest
 
 COUNTED = ("servers", "participants", "acceptors", "nodes", "replicas", "clients")
 """The parameters that can give the number of nodes. If a cast has several of them, a viewer changes the first."""

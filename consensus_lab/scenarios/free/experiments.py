@@ -15,15 +15,15 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import NO_REQUESTS, recast, settings_of, words_of
+from consensus_lab.plugins.descriptor import built_in, descriptor_of
 from consensus_lab.scenarios.free.offered import Experiment as Experiment
 from consensus_lab.scenarios.free.offered import experiments_of
 from consensus_lab.scenarios.free.typed import cleaned, request_of, submits
-from consensus_lab.scenarios.plugins.catalogue import NO_REQUESTS, recast, settings_of, words_of
-from consensus_lab.scenarios.plugins.descriptor import built_in, descriptor_of
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Impossible, Partition, Resume, RuleFailed, Submit, World, WorldStep
 from consensus_lab.sim.reading import RECORDED, USAGE, BadChoice, read_choice
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 def experiments(start: World, steps: Sequence[WorldStep]) -> list[Experiment]:

@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.catalogue import recast, settings_of
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of, nearest_descriptor
+from consensus_lab.plugins.catalogue import recast, settings_of
+from consensus_lab.plugins.descriptor import descriptor_of, nearest_descriptor
 from consensus_lab.sim import Submit, World, WorldStep
 
 MOST = 9

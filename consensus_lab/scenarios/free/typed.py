@@ -20,10 +20,10 @@ from consensus_lab.kernel.trace import header_for, write_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.typed_text import plain
+from consensus_lab.plugins.catalogue import NO_REQUESTS, settings_of, words_of
+from consensus_lab.plugins.descriptor import PARTS, descriptor, descriptor_of, expression, placeholders_in
 from consensus_lab.scenarios.free.offered import experiments_of
 from consensus_lab.scenarios.free.written_requests import texts_for_template, with_declared_types
-from consensus_lab.scenarios.plugins.catalogue import NO_REQUESTS, settings_of, words_of
-from consensus_lab.scenarios.plugins.descriptor import PARTS, descriptor, descriptor_of, expression, placeholders_in
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script import TextScript

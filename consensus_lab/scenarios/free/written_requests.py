@@ -13,7 +13,7 @@ from typing import Any, get_type_hints
 from consensus_lab.kernel.notation import Vocabulary, parse, render
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import placeholders_in
+from consensus_lab.plugins.descriptor import placeholders_in
 
 GAP = "gap_"
 """Begins the words that stand for the gaps of a template while we compare it with a request."""

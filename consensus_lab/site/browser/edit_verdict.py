@@ -23,7 +23,6 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.steps import in_short
 from consensus_lab.board.style import role_of
 from consensus_lab.check import Ruling, Verdict
 from consensus_lab.check.fuzz.shortening import Player
@@ -46,9 +45,10 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.trace import describe
 from consensus_lab.language.sentences import counted, tr, translated
+from consensus_lab.narrator.steps import in_short
+from consensus_lab.plugins.catalogue import settings_of
+from consensus_lab.plugins.descriptor import nearest_descriptor
 from consensus_lab.presentation.labels import readable
-from consensus_lab.scenarios.plugins.catalogue import settings_of
-from consensus_lab.scenarios.plugins.descriptor import nearest_descriptor
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.sim import Deliver, Pick, Submit, WorldStep
 from consensus_lab.sim.coverage import Coverage, received_by, watching

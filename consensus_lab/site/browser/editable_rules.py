@@ -19,7 +19,7 @@ from consensus_lab.check.vacuity.unused_rules import FOR_SCREENS
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Protocol, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World
 from consensus_lab.site.browser.completions import members_of

@@ -5,19 +5,19 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consensus_lab.board.narrator.events import happening, reach
 from consensus_lab.board.scenes.arrows import joins_two_clients
 from consensus_lab.kernel import Cast, Links
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import happening, reach
+from consensus_lab.plugins.catalogue import settings_of
+from consensus_lab.plugins.descriptor import nearest_descriptor
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.labels import label_of
 from consensus_lab.scenarios.free.boards import anew, size_of, titles_of_values, variants
 from consensus_lab.scenarios.free.experiments import experiments, newcomer
 from consensus_lab.scenarios.free.typed import examples_in, receivers, sole_receiver
-from consensus_lab.scenarios.plugins.catalogue import settings_of
-from consensus_lab.scenarios.plugins.descriptor import nearest_descriptor
 from consensus_lab.sim import Choice, World, WorldStep
 from consensus_lab.sim.faults import (
     MOST_SPLIT,

@@ -20,8 +20,8 @@ from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast, Invariant, Links
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_clauses, tr, translated
-from consensus_lab.scenarios.plugins.catalogue import protocol
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of, nearest_descriptor
+from consensus_lab.plugins.catalogue import protocol
+from consensus_lab.plugins.descriptor import descriptor_of, nearest_descriptor
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import Resume, World, WorldStep
 from consensus_lab.site.browser.edit_verdict import (

@@ -11,7 +11,7 @@ from importlib import import_module, invalidate_caches
 from pathlib import Path
 
 from consensus_lab.language.sentences import speak, translated
-from consensus_lab.scenarios.time_limit import (
+from consensus_lab.user_code.time_limit import (
     WebWorker,
     enter_browser,
     in_browser,

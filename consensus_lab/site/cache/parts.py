@@ -12,7 +12,7 @@ from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
-from consensus_lab.scenarios.plugins.catalogue import scenario_path
+from consensus_lab.plugins.catalogue import scenario_path
 from consensus_lab.site.cache.inputs import Group, Inputs
 from consensus_lab.site.cache.store import Made, Part, Product, Store
 from consensus_lab.site.lectures import lecture_page

@@ -21,7 +21,7 @@ from typing import IO, Any, cast
 from consensus_lab.installation import python_command
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.net.platforms.processes import end_group, lower_priority, start_apart
-from consensus_lab.scenarios.plugins.descriptor import COURSE_FIRST
+from consensus_lab.plugins.descriptor import COURSE_FIRST
 from consensus_lab.site.sources import BuildFailed
 
 PROGRAM = "import sys; sys.path[:] = sys.argv[1:]; from consensus_lab.site.cache.workers import serve; serve()"

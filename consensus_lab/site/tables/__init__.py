@@ -11,10 +11,10 @@ from consensus_lab.check.linearizability.histories_of_runs import ServedHistory,
 from consensus_lab.check.linearizability.history import History
 from consensus_lab.check.linearizability.timeline import as_text, drawn, svg, svg_of, timeline
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.problems.catalogue import Kind, kinds_by_chapter, name_of
 from consensus_lab.scenarios.contrast import ContrastScript, Result, load_contrast, rows
 from consensus_lab.scenarios.contrast.result import HEADINGS
-from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import SOURCES, BuildFailed
 

@@ -12,8 +12,8 @@ from consensus_lab.board.slide import Card, Frame, Scene, Slide
 from consensus_lab.board.style import well_formed
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.descriptor import Protocol, is_ours, load_from_each
 from consensus_lab.presentation.picture import Board
-from consensus_lab.scenarios.plugins.descriptor import Protocol, is_ours, load_from_each
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script, with_stop
 from consensus_lab.site.sources import BuildFailed, cache_by_language
 from consensus_lab.site.widgets import Control, Widget

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from functools import cache
 
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.scenario import Performance, Scenario
 from consensus_lab.scenarios.script import TextScript, read_beats, read_script
 from consensus_lab.scenarios.script_runner import Stage

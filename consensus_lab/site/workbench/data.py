@@ -35,7 +35,7 @@ from consensus_lab.language.sentences import tr, translated
 from consensus_lab.migrations.blanks import CHECKSUMS
 from consensus_lab.migrations.lesson_editions import edition_for
 from consensus_lab.migrations.starts import STARTS
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.handouts import CHAPTERS, convert_markdown, opens_on_editor, whole_handout
 from consensus_lab.site.linked_files import FOLDER, with_file_links

@@ -23,8 +23,8 @@ from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
+from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.presentation.facts import called
-from consensus_lab.scenarios.plugins.descriptor import Protocol, descriptor, descriptors
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import title_of_stop
 from consensus_lab.site.figures import figure, performed, poster_picture

@@ -13,7 +13,7 @@ from consensus_lab.course.steps.units import LessonStep, Unit, listed_units, uni
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.site.workbench.escaping import quoted, without_html
 
 STEP = "step"

@@ -13,8 +13,8 @@ from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
-from consensus_lab.scenarios.plugins.catalogue import free_boards
-from consensus_lab.scenarios.plugins.chapters import chapters, key_stories
+from consensus_lab.plugins.catalogue import free_boards
+from consensus_lab.plugins.chapters import chapters, key_stories
 from consensus_lab.tui.board.key_row import Offer, Pressed, key_row
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
 from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style

@@ -12,7 +12,7 @@ from consensus_lab.course.work.folders import Folders
 from consensus_lab.course.work.search import FILE
 from consensus_lab.grading.lessons import Lesson, lessons
 from consensus_lab.grading.workbook import Workbook
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem
+from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.tui.course.progress import Place
 from consensus_lab.tui.screens import again
 

@@ -29,9 +29,9 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.tui.course.progress import has_rule
 from consensus_lab.tui.course.walk import Walk
+from consensus_lab.user_code.time_limit import time_limit
 
 LOADING_SECONDS = 5
 """The processor time that the learner's file may take to load."""

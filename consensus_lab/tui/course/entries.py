@@ -16,7 +16,7 @@ from consensus_lab.grading.lessons import STEPS, Lesson, course
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import counted, tr, translated
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem
+from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, NOT_BEGUN, TO_RUN, TO_WATCH, Box, PathMap, StartRow
 from consensus_lab.tui.course import CONTINUE, ENTRANCE, PREFIX, SYSTEM

@@ -13,14 +13,14 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import time_limit
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.course.draft import Draft
 from consensus_lab.tui.course.layout import LOWEST_PICTURE, TALLEST_PICTURE, heading, most_rows, words_of
 from consensus_lab.tui.course.prose import prose, verbatim
 from consensus_lab.tui.course.replayer import IMPORT_SECONDS, Film
 from consensus_lab.tui.course.turn import choices_sheet
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import time_limit
 
 
 class Handout:

@@ -30,9 +30,9 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import language, tr
 from consensus_lab.net.platforms.processes import end_group, start_group
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import time_limit
+from consensus_lab.user_code.user_modules import load_module
 
 IMPORT_SECONDS = 3
 """The processor time that the top level of the learner's file may take."""

@@ -24,8 +24,7 @@ from consensus_lab.grading.loading import loadable
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem
-from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, tone_style
 from consensus_lab.tui.course.ending import LOADING_SECONDS, Ending
@@ -35,6 +34,7 @@ from consensus_lab.tui.course.progress import Place, Status
 from consensus_lab.tui.course.walk import Part, Walk
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.help import help_dialog
+from consensus_lab.user_code.time_limit import time_limit
 
 if TYPE_CHECKING:
     from consensus_lab.grading.workbook import Workbook

@@ -13,7 +13,7 @@ from consensus_lab.board.terminal import Span
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.tui.board.sheet import MARGIN, Sheet
 from consensus_lab.tui.course.layout import side_by_side
 from consensus_lab.tui.course.prose import verbatim

@@ -12,7 +12,7 @@ from consensus_lab.course.steps.files import Step
 from consensus_lab.course.steps.replay import story_of
 from consensus_lab.course.turns.files import load_turn
 from consensus_lab.grading.lessons import Lesson
-from consensus_lab.scenarios.plugins.descriptor import OwnSystem
+from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.tui.course.progress import CONTENTS, ENDING, Place, Progress, has_rule
 from consensus_lab.tui.course.shell import Shell
 from consensus_lab.tui.course.turn import PlayedTurn

@@ -7,8 +7,8 @@ from itertools import groupby
 
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.language.typed_commands import runnable
+from consensus_lab.plugins.chapters import key_stories, listed_stories, search
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.plugins.chapters import key_stories, listed_stories, search
 from consensus_lab.tui.screens.chapter_terms import chapter_title, term_in
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 from consensus_lab.tui.titles import about, title_of

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from consensus_lab.installation import SITE_SOURCES
 from consensus_lab.language.sentences import language
-from consensus_lab.scenarios.plugins.chapters import search_words
+from consensus_lab.plugins.chapters import search_words
 
 
 class Term(NamedTuple):

@@ -10,9 +10,9 @@ from rich.text import Text
 from textual.events import Click
 from textual.fuzzy import FuzzySearch
 
-from consensus_lab.board.narrator.steps import choice_text
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.chapters import listed_stories
+from consensus_lab.narrator.steps import choice_text
+from consensus_lab.plugins.chapters import listed_stories
 from consensus_lab.tui.keys import BOARD_GROUPS, BUILT_IN, GROUPS, every_key
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
 

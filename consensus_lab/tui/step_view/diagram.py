@@ -23,10 +23,10 @@ from dataclasses import dataclass
 from itertools import groupby
 from typing import Literal, NamedTuple
 
-from consensus_lab.board.narrator.steps import choice_label
 from consensus_lab.kernel import Address, Decide
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.steps import choice_label
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.spacetime import Arrow, Row, SpaceTime
 from consensus_lab.sim import World, WorldStep

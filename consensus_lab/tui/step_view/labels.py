@@ -8,10 +8,10 @@ from __future__ import annotations
 import re
 import sys
 
-from consensus_lab.board.narrator.steps import decision
 from consensus_lab.kernel import Cast, Decide
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.steps import decision
 from consensus_lab.scenarios.costs import left
 from consensus_lab.scenarios.spacetime import Row
 from consensus_lab.sim import Crash, WorldStep

@@ -6,9 +6,9 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 
-from consensus_lab.board.narrator.steps import choice_label, choice_text
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.steps import choice_label, choice_text
 from consensus_lab.sim import Choice, Deliver, Fire, Heal, Recover, Resume, Submit, Sync, World
 from consensus_lab.tui.describe import time_left
 

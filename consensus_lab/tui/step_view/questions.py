@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.kernel import Decision
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.scenarios.causes import Causes
 from consensus_lab.scenarios.progress import described, goal_text, open_goals, waits
 from consensus_lab.sim import World

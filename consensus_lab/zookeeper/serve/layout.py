@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from consensus_lab.net.ports import HOST, Ports
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.configuration.properties import escaped
 
 COMMON_LINES = ("admin.enableServer=false", "4lw.commands.whitelist=*")

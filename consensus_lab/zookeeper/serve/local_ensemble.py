@@ -24,7 +24,7 @@ from consensus_lab.net.platforms.disk import open_to_append
 from consensus_lab.net.platforms.event_loop import from_any_thread, on_stop_signals
 from consensus_lab.net.platforms.processes import follow_input, has_live_input
 from consensus_lab.net.ports import HOST, refuse_taken
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.event_files import line_of
 from consensus_lab.zookeeper.serve.faults.child import Child, Down
 from consensus_lab.zookeeper.serve.faults.control import Control

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.decoding import decode
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.client import (
     AddWatchMode,
     BadVersionError,

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 
 from consensus_lab.kernel import Address, Cast, Invariant
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import settings_of
 from consensus_lab.scenarios.free.offered import Experiment, Experiments
-from consensus_lab.scenarios.plugins.catalogue import settings_of
 from consensus_lab.sim import Submit, World
 from consensus_lab.zookeeper.teaching.simulation.client_process import ZooKeeperClient
 from consensus_lab.zookeeper.teaching.simulation.messages import REQUESTS

@@ -21,8 +21,8 @@ from types import ModuleType
 from typing import Any, NamedTuple
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving, serving_together
 from consensus_lab.zookeeper.teaching.explained import Asked, Piece, explain

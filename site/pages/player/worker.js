@@ -36,7 +36,7 @@ const signals = {
   set 0(_) {},
 };
 
-// WebWorker in scenarios/time_limit.py.
+// WebWorker in user_code/time_limit.py.
 const system = {
   clock: () => seconds,
   timer(signal, pause) {

@@ -13,6 +13,7 @@ from consensus_lab.board.tour import tour_scenario
 from consensus_lab.course.steps.rerun import rerun
 from consensus_lab.language import sentences
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.protocols.clocks.replica import OrderedReplica
 from consensus_lab.protocols.three_phase_commit.participant import Participant
@@ -21,7 +22,6 @@ from consensus_lab.protocols.two_phase_commit.messages import Commit
 from consensus_lab.protocols.two_phase_commit.variants import PresumedAbortCoordinator
 from consensus_lab.protocols.zab.peer import Peer
 from consensus_lab.scenarios.narration import Fold
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_scenario import scenario_text
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 from consensus_lab.scenarios.script import ScriptError

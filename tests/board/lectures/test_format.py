@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from consensus_lab.board.lectures.reading import load_lecture, read_lecture
 from consensus_lab.cli import main
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 
 HEAD = "consensus-lab lecture 1\ntitle: Monday\n"
 NEW = HEAD.replace("1", "2")

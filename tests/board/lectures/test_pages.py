@@ -13,7 +13,7 @@ from consensus_lab.board.stills import Still, still_of
 from consensus_lab.board.stills.events import StillEvent
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.tui.board.lecture_pages import pages_of
 
 

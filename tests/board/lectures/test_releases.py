@@ -13,8 +13,8 @@ from consensus_lab.board.lectures.runs import runs_of
 from consensus_lab.board.printed import printed
 from consensus_lab.cli import main
 from consensus_lab.language.catalogue import languages, speaking
-from consensus_lab.scenarios.plugins import catalogue
-from consensus_lab.scenarios.plugins.catalogue import NoScenario, scenario_files, settings_of
+from consensus_lab.plugins import catalogue
+from consensus_lab.plugins.catalogue import NoScenario, scenario_files, settings_of
 from consensus_lab.scenarios.releases import archive_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.lectures import lecture_page

@@ -13,7 +13,7 @@ from consensus_lab.board.terminal import draw
 from consensus_lab.cli.new import filled
 from consensus_lab.course.turns.slides import turns_in
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.descriptor import PACKAGE
+from consensus_lab.plugins.descriptor import PACKAGE
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.tui.board.lecture_pages import pages_of
 from consensus_lab.tui.opening import open_session

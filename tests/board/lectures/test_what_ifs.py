@@ -12,7 +12,7 @@ from consensus_lab.board.lectures.reading import FIRST_LINE, in_present_format, 
 from consensus_lab.board.lectures.runs import notes, played, runs_of, warnings_of
 from consensus_lab.board.prepared_what_ifs import ImpossibleAction, play_what_if
 from consensus_lab.cli.play import chosen_lecture
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.sim.reading import USAGE
 from consensus_lab.site.lectures import lecture_page

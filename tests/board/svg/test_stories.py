@@ -17,8 +17,8 @@ from consensus_lab.board.slide import Frame, Slide
 from consensus_lab.board.svg import NARROW, WIDE, Size, picture, svg
 from consensus_lab.board.svg.export import Rendition, export_deck, export_rounds, slides_of
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Impossible, World
 from consensus_lab.sim.faults import Drop

@@ -22,7 +22,7 @@ from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.terminal import draw
 from consensus_lab.kernel import CLIENT, Links
 from consensus_lab.kernel.trace import SECOND
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash, Drop, Partition, Pause, Recover, Reset
 from consensus_lab.sim.reading import read_choice

@@ -16,10 +16,10 @@ from collections import Counter
 from functools import cache
 
 from consensus_lab.board.branches import why_nothing
-from consensus_lab.board.narrator.events import is_heartbeat, sends
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.narrator.events import is_heartbeat, sends
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.progress import awaited_by, lacks_a_quorum, waits
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.sim import Choice, Fire, HealAll

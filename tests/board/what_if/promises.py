@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from consensus_lab.board.left_alone import leave_story, next_pick
 from consensus_lab.kernel.trace import SECOND
+from consensus_lab.plugins.descriptor import descriptor_of
 from consensus_lab.protocols.election.invariants import leaders
 from consensus_lab.protocols.paxos.proposer import Proposer
-from consensus_lab.scenarios.plugins.descriptor import descriptor_of
 from consensus_lab.scenarios.progress import reaches
 from consensus_lab.sim import Fire
 from consensus_lab.sim.faults import HealAll, Recover, Resume

@@ -8,7 +8,7 @@ import pytest
 
 from consensus_lab.board.branches import crash_as_seen
 from consensus_lab.kernel import Links
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_scenario import scenario_text, story
 from consensus_lab.sim import Crash, Impossible, Recover
 from consensus_lab.sim.faults import CrashLosing, sent_by, similar_crash

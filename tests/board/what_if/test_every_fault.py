@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim.faults import Crash
 from tests.board.named_stories import each_protocol_in_ci

@@ -8,7 +8,7 @@ from consensus_lab.board.branch_rounds import is_fault
 from consensus_lab.board.deck import deck_of
 from consensus_lab.kernel import Links
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver, Pause, Resume, Submit
 from consensus_lab.sim.reading import read_choice

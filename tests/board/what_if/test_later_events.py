@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.board.following import Following, LeftOut
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.sim import Drop
 from consensus_lab.tui.board import menus, what_if
 from consensus_lab.tui.board.model import BoardModel

@@ -8,17 +8,17 @@ from dataclasses import dataclass
 import pytest
 
 from consensus_lab.board.deck import deck_of
-from consensus_lab.board.narrator import stuck
 from consensus_lab.check.fuzz.counterexample import Counterexample
 from consensus_lab.check.fuzz.shortening import Stall
 from consensus_lab.kernel import Cast, Process, Recovered, Start, upon
 from consensus_lab.kernel.service import Waiting, stall
+from consensus_lab.narrator import stuck
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.multi_paxos import invariants as slots
 from consensus_lab.protocols.paxos import invariants as paxos
 from consensus_lab.protocols.voting.messages import Overdue
 from consensus_lab.protocols.zab import invariants as zab
 from consensus_lab.scenarios.free.boards import free_board, free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.progress import awaited_by
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Deliver, Fire, Recover, Submit, World

@@ -18,7 +18,7 @@ from consensus_lab.board.branches import has_settled
 from consensus_lab.board.deck import Deck
 from consensus_lab.board.drawn import drawn_in_flight
 from consensus_lab.kernel import Disconnected, Links
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.sim import Choice, Crash, Cut, Deliver, Drop, Partition, Reset
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.tui.board import menus

@@ -16,9 +16,9 @@ from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.projects.runs import Unsafe
 from consensus_lab.grading.projects.searches import survives_every_schedule
 from consensus_lab.kernel import Cast, Context, Decide, Send, SetTimer, Start
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import Deliver, Fire, World
 from consensus_lab.sim.invariant_checker import InvariantChecker
+from consensus_lab.user_code.user_modules import load_module
 from tests.check.equivalence.storages import COUNTERS, source_of
 
 TIMEOUTS = 6

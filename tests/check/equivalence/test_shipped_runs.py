@@ -15,7 +15,7 @@ import pytest
 from consensus_lab.check.engine.state_space import Space, enabled_moves
 from consensus_lab.check.wrong_variants import Mutant, bank
 from consensus_lab.kernel import Cast, Links
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files, words_of
+from consensus_lab.plugins.catalogue import protocol, scenario_files, words_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage

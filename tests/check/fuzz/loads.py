@@ -7,7 +7,7 @@ from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.fuzz.campaign import STEPS
 from consensus_lab.check.fuzz.fault_profile import SPECIAL_CASES
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.zookeeper.recipes.locks import exclusive
 
 LOADS: Mapping[str, Mapping[str, Any]] = {

@@ -17,8 +17,8 @@ from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.notation import MOST_FILLED, parse, render
 from consensus_lab.protocols.replicated_log import cast
 from consensus_lab.protocols.replicated_log.client import Burst
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
+from consensus_lab.user_code.user_modules import load_module
 
 
 @cache

@@ -20,8 +20,8 @@ from consensus_lab.check.fuzz.schedules import SCHEDULES, Mix, Schedule, plan_of
 from consensus_lab.check.fuzz.simulation import ConnectionRun, DatagramRun, FuzzRun, run_on_links_of
 from consensus_lab.check.incremental import InvariantIndex
 from consensus_lab.kernel import Address, Cast, Links
+from consensus_lab.plugins.catalogue import protocol, protocols
 from consensus_lab.protocols import replicated_log
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
 from consensus_lab.sim import Pick, World
 from tests.check.fuzz import raft
 

@@ -13,18 +13,18 @@ from consensus_lab.check.fuzz.fault_profile import COUNTED
 from consensus_lab.check.fuzz.nodes import NodeState
 from consensus_lab.check.incremental import Observation
 from consensus_lab.kernel import Context
+from consensus_lab.plugins.catalogue import protocol, protocols
 from consensus_lab.protocols import paxos, three_phase_commit
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Prepare
 from consensus_lab.protocols.paxos.teaching.wrong_variants import ForgetPromise
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
 from consensus_lab.sim.coverage import watching
 from tests.alone import in_a_new_process
 
 PLAY_ONE = """
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.fuzz.shortening import Player, steps_of
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.protocols.paxos.teaching.wrong_variants import ForgetPromise
 cast = protocol("paxos").cast(acceptor=ForgetPromise)
 campaign = Campaign(cast, menu_of(cast))

@@ -8,8 +8,8 @@ import pytest
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Cast, Process, View, invariant, message, summary, upon
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.protocols.paxos.acceptor import Acceptor
-from consensus_lab.scenarios.plugins.catalogue import protocol
 
 SEEDS = range(1, 41)
 

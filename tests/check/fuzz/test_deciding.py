@@ -2,9 +2,6 @@
 
 from dataclasses import dataclass, make_dataclass, replace
 
-from consensus_lab.board.narrator.origins import Origins
-from consensus_lab.board.narrator.runs import facts_of
-from consensus_lab.board.narrator.suspects import Suspect
 from consensus_lab.check.fuzz.counterexample import Counterexample, accusation, end_states
 from consensus_lab.check.fuzz.shortening import Stall
 from consensus_lab.check.linearizability.models import KeyValue
@@ -12,6 +9,9 @@ from consensus_lab.check.linearizability.service import with_service
 from consensus_lab.kernel import Cast, Invariant, Process, Recovered, Service, Start, message, upon
 from consensus_lab.kernel.client import Request
 from consensus_lab.kernel.service import Waiting, stall
+from consensus_lab.narrator.origins import Origins
+from consensus_lab.narrator.runs import facts_of
+from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.protocols.replicated_log.application import with_application
 from consensus_lab.protocols.replicated_log.store import Get, OnLog
 from consensus_lab.sim import Crash, Deliver, Recover, Sync, World

@@ -11,9 +11,9 @@ from consensus_lab.check.fuzz.nodes import CachedNodes
 from consensus_lab.check.fuzz.phases import MOST_EVENTS_TO_CONVERGE
 from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.kernel import Cast, Context, Invariant, View, invariant, message, upon
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.messages import Accept
-from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.sim import Crash, Heal, Partition, Pick
 from tests.check.fuzz.runs import as_steps, play_with_faults
 

@@ -3,7 +3,7 @@
 import pytest
 
 from consensus_lab.check.fuzz import investigate, menu_of
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from tests.check.fuzz.loads import aimless, usual_campaign
 
 pytestmark = pytest.mark.long

@@ -14,7 +14,7 @@ from consensus_lab.check.fuzz import Campaign, investigate, menu_of
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.wrong_variants import Mutant, bank
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from tests.check.fuzz.loads import LOADS, SHORT
 
 pytestmark = pytest.mark.long

@@ -19,8 +19,8 @@ from consensus_lab.protocols import replicated_log
 from consensus_lab.protocols.replicated_log.client import Burst
 from consensus_lab.protocols.replicated_log.store import Add, Get
 from consensus_lab.protocols.replicated_log.teaching import store_cast
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim import World
+from consensus_lab.user_code.user_modules import load_module
 
 LOG = find_lesson("log")
 VIEWSTAMPED = load_module(LOG.folder / "wrong_answers_viewstamped.py")

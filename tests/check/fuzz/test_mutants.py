@@ -13,7 +13,7 @@ from consensus_lab.check.fuzz.shortening import Player, failing_prefix, refuting
 from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.sim import Pick
 from tests.check.fuzz.loads import aimless
 

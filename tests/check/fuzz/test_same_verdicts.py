@@ -13,7 +13,7 @@ from consensus_lab.check.fuzz.nodes import CachedNodes, NodeEngine
 from consensus_lab.check.incremental import InvariantIndex, InvariantViolated
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
+from consensus_lab.plugins.catalogue import protocol, protocols
 from consensus_lab.sim import Delay, Drop, Duplicate, Pick, World
 from tests.check.fuzz.runs import play_with_faults
 

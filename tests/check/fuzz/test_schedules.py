@@ -12,8 +12,8 @@ from consensus_lab.check.fuzz.fault_profile import AIMED, REACTIONS
 from consensus_lab.check.incremental import InternedSequence
 from consensus_lab.cli import main
 from consensus_lab.kernel import Cast, Process, Start, invariant, message, upon
+from consensus_lab.plugins.catalogue import protocols
 from consensus_lab.protocols import three_phase_commit
-from consensus_lab.scenarios.plugins.catalogue import protocols
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.sim import Crash, Fire, Pause, World
 from tests.check.fuzz import raft, raft_bugs

@@ -10,7 +10,7 @@ import pytest
 
 from consensus_lab.check.fuzz import investigate
 from consensus_lab.check.fuzz.fault_profile import COUNTED
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from tests.check.fuzz.loads import aimless, usual_campaign
 
 FAILED_ONCE = [("election", 8144, {}), ("election", 2231, {"servers": 5, "observers": ("n5",)})]

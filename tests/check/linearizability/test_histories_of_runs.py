@@ -19,10 +19,10 @@ from consensus_lab.kernel import Address, Cast, Context, Process, message, upon
 from consensus_lab.kernel.trace import header_for
 from consensus_lab.net.events import Answered, Event
 from consensus_lab.net.on_tcp.cluster import Cluster
+from consensus_lab.plugins.catalogue import protocol, scenario_files
 from consensus_lab.protocols.multi_paxos import messages as words
 from consensus_lab.protocols.multi_paxos.messages import Add, Get, Put
 from consensus_lab.protocols.multi_paxos.teaching.histories import read_key_value
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script import ScriptError
 from consensus_lab.sim import Choice, Submit, Sync, World, WorldStep

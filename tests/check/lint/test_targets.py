@@ -11,7 +11,7 @@ from consensus_lab.cli.grade_report import report_lines
 from consensus_lab.course.work.opening import open_workbook
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
 from consensus_lab.grading.reports import Report
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from tests.shipped_lessons import copy_lesson
 
 pytestmark = pytest.mark.long
@@ -131,7 +131,7 @@ def test_a_file_that_is_no_python_is_refused_with_its_line(tmp_path: Path) -> No
 def test_a_rule_that_never_ends_is_found_with_the_line_at_which_it_was_stopped(
     mine: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("consensus_lab.scenarios.time_limit.PATIENCE", 0.1)
+    monkeypatch.setattr("consensus_lab.user_code.time_limit.PATIENCE", 0.1)
     mine.write_text(MINE.replace("self.began = time.time()", "while True: pass"))
     shown = invoke("lint", f"{mine}:Mine")
     assert shown.exit_code == 1

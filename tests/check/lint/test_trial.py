@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check.lint.trial import differences, try_out
 from consensus_lab.kernel import Cast, Context, Process, message, upon
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 
 calls: list[str] = []
 

@@ -8,10 +8,10 @@ from dataclasses import dataclass, replace
 from consensus_lab.check.reachable import Explored, reachable
 from consensus_lab.check.wrong_variants import Mutant
 from consensus_lab.kernel import Address
+from consensus_lab.plugins.catalogue import protocol, scenario_files, words_of
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.messages import Increment, State, WriteRequest
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files, words_of
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats, read_script
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Choice, Fire, World, WorldStep

@@ -6,8 +6,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.catalogue import protocol
+from consensus_lab.plugins.descriptor import built_in
 from tests.check.verdicts import broken, broken_examples
 from tests.protocols.guide import taught
 from tests.protocols.replicated_log import small_logs

@@ -21,9 +21,9 @@ from consensus_lab.check.incremental import InvariantViolated
 from consensus_lab.kernel import Invariant
 from consensus_lab.kernel.trace import header_for, read
 from consensus_lab.net.on_tcp.cluster import Aftermath
+from consensus_lab.plugins.catalogue import protocol, protocols
 from consensus_lab.protocols.copies.invariants import each_is_answered, fitting
 from consensus_lab.protocols.transactions.invariants import released
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
 from consensus_lab.scenarios.progress import open_goals
 from consensus_lab.scenarios.replay import replay
 from consensus_lab.scenarios.script_runner import Stage

@@ -7,7 +7,7 @@ from click.testing import CliRunner
 
 from consensus_lab.check import Falsified, NotProved, explore
 from consensus_lab.cli import main
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from consensus_lab.scenarios.targets import cast_of
 
 MODEL = """

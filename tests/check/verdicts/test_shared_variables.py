@@ -9,7 +9,7 @@ from consensus_lab.check import NotProved, Ruling, explore
 from consensus_lab.kernel import Cast, Process, Start, message, upon
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.two_phase_commit.participant import Participant
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.teaching.simulation.cast import cast
 
 PROTOCOL = """

@@ -1,6 +1,6 @@
 """Finds the protocols that have wrong answers."""
 
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 
 
 def protocols_with_bank() -> tuple[str, ...]:

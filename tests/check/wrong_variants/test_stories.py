@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.check.wrong_variants import Mutant, bank
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol, words_of
+from consensus_lab.plugins.catalogue import protocol, words_of
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage, Unmet
 from consensus_lab.sim.pickers import Seeded

@@ -7,8 +7,8 @@ import pytest
 
 from consensus_lab.check.wrong_variants.story_files import find_story, script_of, stories_in
 from consensus_lab.grading.credit.internals import reaches_in
-from consensus_lab.scenarios.plugins.catalogue import NoScenario
-from consensus_lab.scenarios.plugins.descriptor import PACKAGE
+from consensus_lab.plugins.catalogue import NoScenario
+from consensus_lab.plugins.descriptor import PACKAGE
 
 TEXT = """
 # A remark on the file.

@@ -9,7 +9,7 @@ from consensus_lab.course.steps.units import units
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel import Process
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 WHOLE_LESSONS = [unit.whole_lesson for unit in units() if unit.whole_lesson in lessons()]
 """Their steps end on a free board. ZooKeeper's units end on real servers instead."""

@@ -11,7 +11,7 @@ from consensus_lab.course.steps.checking import problems_of
 from consensus_lab.course.steps.files import Step
 from consensus_lab.course.steps.replay import replay, story_of
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.sim import Crash, Reset
 
 LOCKS = next(lesson for lesson in lessons() if lesson.name == "12_locks")

@@ -16,7 +16,7 @@ from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
 from consensus_lab.tui.course.examiner import Verdict, result_panel
 from tests.course.steps.first_screen import ROWS_FOR_THE_CAUSE, STARTING_RULES, missing_on_screen

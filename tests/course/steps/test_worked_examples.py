@@ -11,8 +11,8 @@ from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import in_paragraphs
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.tui.course.prose import prose
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.core.acl import Perms
 from consensus_lab.zookeeper.core.settings import Settings
 from consensus_lab.zookeeper.wire.records import ACL, Id

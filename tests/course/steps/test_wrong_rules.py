@@ -15,9 +15,9 @@ from consensus_lab.course.steps.searchable import can_search
 from consensus_lab.grading.authoring.lesson_check import with_answers
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.grading.workbook import start
+from consensus_lab.plugins.stand_ins import StandIn
 from consensus_lab.scenarios.claims import read_claim
 from consensus_lab.scenarios.replay import recorded_scenario
-from consensus_lab.scenarios.stand_ins import StandIn
 from consensus_lab.sim import Deliver
 from tests.grading.failures import exercises_with_code, wrong_rules
 

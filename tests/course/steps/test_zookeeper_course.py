@@ -10,8 +10,8 @@ from consensus_lab.course.steps.replay import story_of
 from consensus_lab.course.steps.units import listed_units
 from consensus_lab.grading.lessons import find_lesson, lessons
 from consensus_lab.kernel.cast import quoted
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.presentation.picture import Tree
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.scenarios.script_runner import switched_on
 from consensus_lab.sim import pickers
 from consensus_lab.site.workbench.step_html import step_html

@@ -6,7 +6,7 @@ from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.course.sweep import Engine, ParallelCampaign, Pool, Serial
 from consensus_lab.course.sweep.kinds import common_row
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 
 pytestmark = pytest.mark.long
 

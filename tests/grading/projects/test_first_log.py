@@ -17,7 +17,7 @@ from consensus_lab.grading.projects.runs import survives
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.protocols.replicated_log import cast
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.tools.bench.projects_audit import attempts_at
 
 pytestmark = pytest.mark.long

@@ -14,9 +14,9 @@ from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.projects.runs import survives
 from consensus_lab.migrations.failure_messages import command_in
 from consensus_lab.protocols.atomic_commit import cast
-from consensus_lab.scenarios import time_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code import time_limit
+from consensus_lab.user_code.user_modules import load_module
 
 RIGHT = find_lesson("commit").read(SOLUTIONS)
 IMPORTS = "\nimport datetime, functools, itertools, logging, random, time\nfrom dataclasses import field\n"

@@ -5,7 +5,7 @@ from unittest.mock import patch
 
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.kernel import Process
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 BATCH = 50
 

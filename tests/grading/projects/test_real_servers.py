@@ -13,7 +13,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.tasks import experiment_after
 from consensus_lab.grading.workbook import start
 from consensus_lab.protocols.replicated_log import Compact
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.conftest import needs
 from tests.patience import until
 from tests.ports import first_of_free_ports

@@ -11,7 +11,7 @@ from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.searches import survives_every_schedule
 from consensus_lab.kernel import upon
 from consensus_lab.protocols.atomic_commit import Abort, cast
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 SOLUTION = load_module(find_lesson("commit").folder / "solution.py")
 VOTE_REQUESTS: list[str] = []

@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.tools.bench import projects_unseen, unseen_bugs
 from tests.tools.bench.projects_unseen import Outcome, outcome_of, summary
 

@@ -11,8 +11,8 @@ import polib
 
 import consensus_lab
 from consensus_lab.language.catalogue import ENGLISH, NOT_IN_SIMULATOR, languages
-from consensus_lab.scenarios.plugins.catalogue import protocols
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.catalogue import protocols
+from consensus_lab.plugins.descriptor import built_in
 from tests.language.sentences.english import (
     Sentence,
     of_boards,

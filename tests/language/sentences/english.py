@@ -30,11 +30,11 @@ from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.service import ANSWERED
 from consensus_lab.language.line_breaks import summary_line
 from consensus_lab.language.typed_text import key_of, prose
+from consensus_lab.plugins.catalogue import protocol, scenario_files
+from consensus_lab.plugins.descriptor import built_in, descriptor
 from consensus_lab.protocols import atomic_commit, replicated_log, single_decree
 from consensus_lab.protocols.atomic_commit.cast import ONE_IS_SILENT, SOME_ARE_SILENT
 from consensus_lab.scenarios.narration import read_goals, read_poll
-from consensus_lab.scenarios.plugins.catalogue import protocol, scenario_files
-from consensus_lab.scenarios.plugins.descriptor import built_in, descriptor
 from consensus_lab.scenarios.progress import goal_text
 from consensus_lab.scenarios.script import read_beats
 from consensus_lab.scenarios.script_header import PROSE, header_of
@@ -80,7 +80,7 @@ REASONS = (
     "zookeeper/teaching/simulation/harms/[a-z]*.py",
     "scenarios/claims.py",
     "scenarios/script_runner.py",
-    "scenarios/time_limit.py",
+    "user_code/time_limit.py",
     "sim/faults.py",
     "sim/moves.py",
 )
@@ -474,7 +474,7 @@ def _of_zookeeper() -> Iterator[Sentence]:
 
 def of_boards() -> Iterator[Sentence]:
     """What the board says of any protocol, and what several protocols share."""
-    yield from of_code("board", "protocols")
+    yield from of_code("board", "narrator", "protocols")
     yield from (Sentence(name, "the name of a round") for name in ROUND_NAMES)
 
 
@@ -550,7 +550,8 @@ def of_screen() -> Iterator[Sentence]:
 
 def of_runs() -> Iterator[Sentence]:
     """What commands print of runs and lessons."""
-    yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "net/on_tcp", "language")
+    yield from of_code("cli", "kernel", "presentation", "sim", "scenarios", "plugins", "user_code")
+    yield from of_code("net/on_tcp", "language")
     late_lock = PACKAGE / "migrations" / "late_lock.py"
     yield from _of_file(late_lock, _said_in(late_lock))
     yield from (Sentence(word, "the result of an exercise") for _, word, _ in VERDICTS.values())

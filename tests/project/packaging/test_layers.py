@@ -13,10 +13,11 @@ from tests.conftest import REPO
 pytestmark = pytest.mark.long
 
 LAYERS = (
-    *("exit_codes", "kernel", "presentation", "sim", "scenarios", "net", "board", "check", "grading", "problems"),
+    *("exit_codes", "kernel", "presentation", "sim", "user_code", "plugins", "scenarios", "narrator", "net"),
+    *("board", "check", "grading", "problems"),
     *("course", "course/turns", "course/steps", "course/work", "course/classroom", "course/sweep"),
     *("tui", "site", "site/browser", "cli", "migrations"),
-    *("protocols", "protocols/replicated_log", "protocols/atomic_commit"),
+    *("protocols", "protocols/replicated_log", "protocols/atomic_commit", "protocols/single_decree"),
     *("protocols/paxos", "protocols/paxos/teaching", "zookeeper"),
     *(f"zookeeper/{part}" for part in ("wire", "core", "quorum", "on_log", "client", "recipes", "serve", "connect")),
     *(f"zookeeper/{part}" for part in ("own_parts", "shell", "testing", "teaching", "teaching/simulation")),

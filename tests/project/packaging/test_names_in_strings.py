@@ -72,7 +72,7 @@ def test_every_module_that_the_screen_preloads_or_must_not_load_exists():
         match node:
             case ast.Call(ast.Name("_imports"), arguments):
                 names += [argument.value for argument in arguments]
-    assert "board.narrator.rounds" in names
+    assert "narrator.rounds" in names
     assert [name for name in names if not exists(f"consensus_lab.{name}")] == []
 
 

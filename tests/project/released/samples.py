@@ -11,8 +11,8 @@ from contextlib import chdir
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
+from consensus_lab.plugins.catalogue import scenario_path
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_path
 from tests.project.released.meanings import Json, ask, meaning_of, run_command
 
 STORIES = (

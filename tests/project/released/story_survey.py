@@ -29,7 +29,7 @@ def first_module(*names: str) -> Any:
     return None
 
 
-CATALOGUE = first_module("scenarios.plugins.catalogue", "scenarios.catalogue")  # Both have moved after 0.12.0.
+CATALOGUE = first_module("plugins.catalogue", "scenarios.plugins.catalogue", "scenarios.catalogue")
 TURN_FILES = first_module("course.turns.files", "turns.files")  # There have been turns since 0.7.0.
 
 

@@ -9,7 +9,7 @@ from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.kernel.notation import render, same_values
 from consensus_lab.net.codec import Codec
 from consensus_lab.net.journal import Journal
-from consensus_lab.scenarios.plugins.catalogue import words_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.core.data_tree import DataTree

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from tests.cli.test_commands import invoke
 from tests.conftest import missing
 from tests.project.released.history import COMMITS, LAST_RELEASE, files_of, releases_since, source_of

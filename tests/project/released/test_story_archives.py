@@ -11,7 +11,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.migrations.archives import stories_in
-from consensus_lab.scenarios.plugins.catalogue import NoScenario, protocol, scenario_path, settings_of
+from consensus_lab.plugins.catalogue import NoScenario, protocol, scenario_path, settings_of
 from consensus_lab.scenarios.released_stories import released_board, released_scenario
 from consensus_lab.scenarios.releases import ARCHIVES, archive_of, defaults_in
 from consensus_lab.sim.reading import read_choice

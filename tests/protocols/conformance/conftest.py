@@ -9,7 +9,7 @@ import pytest
 
 from consensus_lab.kernel import Cast, context
 from consensus_lab.kernel.notation import Vocabulary, vocabulary
-from consensus_lab.scenarios.plugins.catalogue import protocols, words_of
+from consensus_lab.plugins.catalogue import protocols, words_of
 from tests.protocols.conformance import words
 from tests.protocols.conformance.stages import OnTcp, Simulated, Stage
 

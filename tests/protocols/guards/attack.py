@@ -12,7 +12,7 @@ from consensus_lab.check.fuzz import SCHEDULES, Campaign, Failure, menu_of
 from consensus_lab.check.wrong_variants.story_files import find_story, script_of
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.plugins.catalogue import make_cast, words_of
+from consensus_lab.plugins.catalogue import make_cast, words_of
 from consensus_lab.scenarios.script import ScriptError, TextScript, read_beats
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.pickers import Seeded

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.process import rules_upon
-from consensus_lab.scenarios.plugins.descriptor import descriptor
+from consensus_lab.plugins.descriptor import descriptor
 from tests.tools.bench.mutation import Mutant
 
 END_OF_RULES = "# -- for screens and checks, not for the rules"

@@ -18,8 +18,8 @@ import pytest
 
 from consensus_lab.board.rules_card import card_file
 from consensus_lab.check.wrong_variants import bank
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.protocols.paxos import acceptor
-from consensus_lab.scenarios.plugins.descriptor import built_in
 from consensus_lab.site.workbench.step_markers import with_rules
 from tests.conftest import REPO
 from tests.protocols.guards.attack import CASTS, random_harm, violated_in

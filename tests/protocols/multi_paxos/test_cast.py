@@ -3,9 +3,9 @@
 import pytest
 
 from consensus_lab.kernel.notation import parse, render, vocabulary
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.multi_paxos import READS, cast, messages
 from consensus_lab.protocols.multi_paxos.messages import Accept, Add, Ballot, Call, Get, Noop, Put, Request
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 
 
 def test_servers_come_first_and_the_first_of_them_leads_at_first():

@@ -5,11 +5,11 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from consensus_lab.kernel.trace import read_parameters
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.copies import messages as copies
 from consensus_lab.protocols.raft.messages import Submit as RaftWrite
 from consensus_lab.protocols.zab.application import Increment
 from consensus_lab.protocols.zab.messages import WriteRequest
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 from consensus_lab.sim import Fire, Submit, World, faults
 from consensus_lab.sim.moves import StartHeartbeats
 from consensus_lab.sim.pickers import Seeded

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check.wrong_variants.searching import played
+from consensus_lab.plugins.catalogue import make_cast, protocols
 from consensus_lab.protocols.ping.teaching.wrong_variants import FailsOnSilence
-from consensus_lab.scenarios.plugins.catalogue import make_cast, protocols
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import World
 from consensus_lab.sim.failures import Failures

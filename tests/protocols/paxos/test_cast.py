@@ -4,11 +4,11 @@ import pytest
 
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.notation import parse, render, same_values, vocabulary
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.paxos import cast, messages
 from consensus_lab.protocols.paxos.messages import BOTTOM, Accept, Ballot, Promise, Propose
 from consensus_lab.protocols.paxos.teaching.wrong_variants import NoPromiseCheck
-from consensus_lab.scenarios.plugins.catalogue import make_cast
-from consensus_lab.scenarios.user_files import BadCast
+from consensus_lab.user_code.user_files import BadCast
 
 
 def test_each_role_has_its_own_processes_or_each_server_has_all_roles():

@@ -9,15 +9,15 @@ from consensus_lab.check.fuzz.schedules import usual_schedule
 from consensus_lab.kernel import Decide, Force, Links, Send
 from consensus_lab.kernel.client import answers
 from consensus_lab.net.codec import Codec
+from consensus_lab.plugins.catalogue import words_on_the_wire
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.protocols.replicated_commit.shard import Shard
 from consensus_lab.protocols.replicated_commit.teaching import wrong_variants as wrong
 from consensus_lab.protocols.replicated_commit.teaching.cast import cast
 from consensus_lab.protocols.replicated_commit.teaching.reading import leaders_of, replicas_of
-from consensus_lab.scenarios.plugins.catalogue import words_on_the_wire
-from consensus_lab.scenarios.plugins.descriptor import descriptor
-from consensus_lab.scenarios.user_modules import load_class
 from consensus_lab.sim import Crash, World
 from consensus_lab.sim.pickers import Seeded, play
+from consensus_lab.user_code.user_modules import load_class
 from tests.cli.test_commands import invoke
 
 PROJECT_21 = f"{Path(__file__).parents[3] / 'lessons' / '21_log' / 'solution.py'}:Server"

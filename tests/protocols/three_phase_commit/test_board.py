@@ -4,8 +4,8 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.variants import variant_of
+from consensus_lab.plugins.catalogue import scenario_files, settings_of
 from consensus_lab.protocols import three_phase_commit
-from consensus_lab.scenarios.plugins.catalogue import scenario_files, settings_of
 from consensus_lab.site.figures import performed
 
 STORIES = [name for name in scenario_files() if name.startswith("three-phase-commit/")]

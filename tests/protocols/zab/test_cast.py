@@ -2,10 +2,10 @@
 
 import pytest
 
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.messages import WriteRequest, Zxid
 from consensus_lab.protocols.zab.peer import Peer
-from consensus_lab.scenarios.plugins.catalogue import make_cast
 from tests.protocols.zab.running import server
 
 

@@ -20,12 +20,12 @@ from consensus_lab.check.claims import Always
 from consensus_lab.check.fuzz import Campaign, menu_of
 from consensus_lab.check.trials.plans import variant_of
 from consensus_lab.kernel.trace import read_parameters
-from consensus_lab.scenarios.plugins.catalogue import make_cast, protocols
-from consensus_lab.scenarios.plugins.descriptor import descriptor
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.plugins.catalogue import make_cast, protocols
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import search
+from consensus_lab.user_code.time_limit import rule_limit
 from tests.site.browser.harmless_edits import HARMLESS
 from tests.site.browser.wrong_edits import Edit, mechanical, offered, ours
 

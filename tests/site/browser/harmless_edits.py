@@ -4,7 +4,7 @@ An oracle knows only the claims, and a chapter promises more. So any other green
 has been read beside its chapter and is listed here. The list is model-labelled.
 """
 
-from consensus_lab.scenarios.plugins.catalogue import protocols
+from consensus_lab.plugins.catalogue import protocols
 from tests.protocols.guide import taught
 
 COSTS_A_WRITE = "It forces a version that is not newer, and `restore` keeps the newest."

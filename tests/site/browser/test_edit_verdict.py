@@ -6,8 +6,8 @@ import pytest
 
 from consensus_lab.check.fuzz.simulation import FuzzRun
 from consensus_lab.check.trials import plans
-from consensus_lab.scenarios.plugins.catalogue import protocols
-from consensus_lab.scenarios.plugins.descriptor import BoundedSearch, built_in
+from consensus_lab.plugins.catalogue import protocols
+from consensus_lab.plugins.descriptor import BoundedSearch, built_in
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.browser.schedules import cast_named
 from tests.site.browser.asking import END, changed, opened, searched, source

@@ -7,11 +7,11 @@ import re
 
 import pytest
 
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.chapters import chapters
 from consensus_lab.site.sources import SOURCES
+from consensus_lab.user_code.time_limit import rule_limit
 from consensus_lab.zookeeper.recipes.exactly_once import number
 from tests.site.browser.asking import ask, changed, choices, decided, opened, run_of, source
 

@@ -9,8 +9,8 @@ import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import speak
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_scenario import story
 from consensus_lab.site.browser.live_story import MOST_STEPS
 from consensus_lab.site.laboratory import sentences_in

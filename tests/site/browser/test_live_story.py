@@ -9,9 +9,9 @@ import pytest
 
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.lectures import lecture_files
-from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import speak
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.scenarios.spacetime import export
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.live_story import as_written

@@ -12,9 +12,9 @@ import pytest
 
 from consensus_lab import __version__
 from consensus_lab.migrations import archives
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.site import laboratory
 from consensus_lab.site.browser import links
+from consensus_lab.user_code.time_limit import rule_limit
 from tests.conftest import REPO
 from tests.project.released.history import LAST_RELEASE, releases_since
 from tests.site.browser.asking import END, START, ask, searched

@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.course.steps.files import steps_of
 from consensus_lab.grading.lessons import lessons
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.site.browser.live_story import as_written
 from consensus_lab.site.sources import SOURCES
 from tests.site.browser.asking import ask, changed, choices, opened, run_of, source

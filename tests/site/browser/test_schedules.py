@@ -8,7 +8,7 @@ from functools import partial
 import pytest
 
 from consensus_lab.check.trials import MOST_STATES, SURE_STATES
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.sim import World
 from consensus_lab.site.browser import schedules
 from consensus_lab.site.browser.live_story import as_written

@@ -13,8 +13,8 @@ from functools import cache
 from typing import NamedTuple
 
 from consensus_lab.check.wrong_variants import bank
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
-from consensus_lab.scenarios.plugins.descriptor import descriptor
+from consensus_lab.plugins.catalogue import scenario_files
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.site.browser.live_story import as_written
 
 COMPARED = {ast.Gt: ast.GtE, ast.Lt: ast.LtE, ast.Eq: ast.NotEq, ast.In: ast.NotIn, ast.Is: ast.IsNot}

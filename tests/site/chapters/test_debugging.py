@@ -22,11 +22,11 @@ from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.protocols.atomic_commit import cast
-from consensus_lab.scenarios import debugging
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.printing import Printed
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.step_view.widgets.why import _last_step
+from consensus_lab.user_code import debugging
+from consensus_lab.user_code.user_modules import load_module
 from tests.tools.bench.projects_marks import marked
 
 PAGE = Path(__file__).parents[3] / "site/pages/debugging.md"

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check import explore
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols import clocks
 from consensus_lab.protocols.ping.teaching.widgets import FATES, one_call
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 
 COURSE = Path(__file__).parents[3] / "site"

@@ -17,9 +17,9 @@ from consensus_lab.grading.schedules import Played
 from consensus_lab.grading.tasks import CARD, task_of
 from consensus_lab.grading.workbook import start
 from consensus_lab.language.catalogue import speaking
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.protocols import paxos, zab
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Ballot, Prepare, Promise
-from consensus_lab.scenarios.plugins.descriptor import descriptors
 from consensus_lab.site.handouts import RUNS, page, whole_handout
 from consensus_lab.site.workbench.data import described
 from consensus_lab.site.workbench.step_markers import STEP_MARKER, story_in_marker

@@ -4,9 +4,9 @@ import re
 
 from consensus_lab.course.steps.files import steps_of
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.multi_paxos.messages import in_short
 from consensus_lab.protocols.multi_paxos.teaching.widgets import log_hole
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.build import SOURCES
 

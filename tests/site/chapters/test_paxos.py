@@ -8,11 +8,11 @@ import pytest
 from consensus_lab.board.deck import deck_of
 from consensus_lab.course.steps.files import steps_of
 from consensus_lab.grading.lessons import lessons
+from consensus_lab.plugins.catalogue import scenario_files, words_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos import invariants
 from consensus_lab.protocols.paxos.messages import Accept, Accepted, Decided, Promise
 from consensus_lab.protocols.paxos.teaching.widgets import ASKED, VOTERS, after_three_ballots
-from consensus_lab.scenarios.plugins.catalogue import scenario_files, words_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim import Deliver

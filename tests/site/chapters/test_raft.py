@@ -7,6 +7,7 @@ import pytest
 from consensus_lab.board.rules_card import card_file
 from consensus_lab.course.steps.files import steps_of
 from consensus_lab.grading.lessons import find_lesson
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols import raft
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.server import ELECTION_TIMEOUT, HEARTBEAT
@@ -15,7 +16,6 @@ from consensus_lab.scenarios.contrast.players import players
 from consensus_lab.scenarios.contrast.result import perform
 from consensus_lab.scenarios.contrast.script import load_contrast
 from consensus_lab.scenarios.costs import forced_by_node, messages_by_name, settled
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.sim import Submit
 from consensus_lab.sim.pickers import Rounds, play
 from consensus_lab.site.figures import performed

@@ -4,11 +4,11 @@ import re
 
 import pytest
 
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.replicated_commit.messages import Lock, Locked, Request
 from consensus_lab.protocols.replicated_commit.teaching import wrong_variants
 from consensus_lab.protocols.replicated_commit.teaching.cast import cast
 from consensus_lab.protocols.replicated_commit.teaching.staging import carry, lose, settle
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.script_runner import Stage
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.site.sources import SOURCES

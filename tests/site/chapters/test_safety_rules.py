@@ -24,7 +24,7 @@ import pytest
 
 from consensus_lab.check.wrong_variants import bank
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.plugins.descriptor import built_in
+from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.site.workbench.step_markers import with_rules
 from tests.conftest import REPO
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from consensus_lab.scenarios.plugins.catalogue import protocols, scenario_files
-from consensus_lab.scenarios.plugins.chapters import key_stories, listed_stories, topics
+from consensus_lab.plugins.catalogue import protocols, scenario_files
+from consensus_lab.plugins.chapters import key_stories, listed_stories, topics
 from consensus_lab.site.chapters import chapters
 from tests.cli.test_commands import invoke
 from tests.site.chapters.chapter_stories import stories_in

@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.check import Falsified, explore
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols import transactions
 from consensus_lab.protocols.transactions.cast import LEVELS
 from consensus_lab.protocols.transactions.invariants import no_dirty_read, no_lost_update, no_phantom, repeatable
 from consensus_lab.protocols.transactions.teaching.widgets import interleaved
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from tests.site.browser.asking import START, opened, searched
 
 COURSE = Path(__file__).parents[3] / "site"

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols import zab
 from consensus_lab.protocols.zab.teaching.widgets import WAITING, commit_rule, joining
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.site.workbench.step_markers import story_in_marker
 
 COURSE = Path(__file__).parents[3] / "site"

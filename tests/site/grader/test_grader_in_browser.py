@@ -201,7 +201,7 @@ def test_a_long_failing_run_whose_states_never_repeat_gets_its_verdict(tab):
 
 
 def test_many_short_limits_in_a_row_do_not_count_as_being_stuck(tab):
-    code = """import consensus_lab.scenarios.time_limit as limits
+    code = """import consensus_lab.user_code.time_limit as limits
 while limits.processor_time() < 6:
     with limits.time_limit(9):
         for _ in range(99_999): pass

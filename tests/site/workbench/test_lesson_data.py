@@ -14,13 +14,13 @@ from consensus_lab.kernel import message
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.presentation.labels import shown
 from consensus_lab.presentation.picture import Chip
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.completions import members_of
 from consensus_lab.site.browser.lesson_boards import game, play, prediction
 from consensus_lab.site.handouts import lessons_by_page, needs_servers, own_lessons, page
 from consensus_lab.site.menu import with_menu
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.workbench.data import described, lesson_files
+from consensus_lab.user_code.user_modules import load_module
 from tests.site.workbench.test_doing_a_lesson import command
 
 pytestmark = pytest.mark.long

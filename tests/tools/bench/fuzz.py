@@ -14,7 +14,7 @@ from random import Random
 
 from consensus_lab.check.fuzz import Campaign, Statistics, menu_of
 from consensus_lab.kernel import Cast
-from consensus_lab.scenarios.plugins.catalogue import protocol, protocols
+from consensus_lab.plugins.catalogue import protocol, protocols
 
 SEEDS = {"two-phase-commit": 5_000, "three-phase-commit": 5_000, "paxos": 20_000, "election": 2_000}
 FEW = 200  # of the others, whose states hardly ever repeat

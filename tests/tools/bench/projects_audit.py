@@ -2,7 +2,7 @@
 
 ``python -m tests.tools.bench.projects audit [PROJECT [SELECTION ...]]`` prints a line for each mistake, and then a
 table. A selection is a stage such as ``3``, a part such as ``2.1``, or the name of a mistake. If the report of a
-mistake has a guess or a symptom, a second line names the clue in `board/narrator/clues` that it comes from, and
+mistake has a guess or a symptom, a second line names the clue in `narrator/clues` that it comes from, and
 quotes it. Read that sentence beside the mistake to judge whether it is true of the code.
 
 The folder `audit` has two files for each project.
@@ -27,7 +27,6 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
-from consensus_lab.board.narrator.suspects import Suspect
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in
@@ -35,6 +34,7 @@ from consensus_lab.grading.reports import Result
 from consensus_lab.grading.runner.child_process import Start, started
 from consensus_lab.grading.runner.warm_process import warm_start
 from consensus_lab.grading.still_fails import rerun, suspect_of
+from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.scenarios.replay import load_trace
 
 FOLDER = Path(__file__).parent / "audit"

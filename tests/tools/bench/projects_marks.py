@@ -1,7 +1,7 @@
 """How often the step that a report marks runs the faulty rule, and how often any step that it shows does.
 
 ``python -m tests.tools.bench.projects marks [PROJECT [EVERY [PART]]]`` tries every EVERY-th known bug whose name or
-file contains PART. The clues of `board/narrator/suspects.py` were tuned on these same banks, so a new bug is found less
+file contains PART. The clues of `narrator/suspects.py` were tuned on these same banks, so a new bug is found less
 often. And a rule that runs all the time counts in every step that runs it, also where its mistake does no harm.
 """
 
@@ -17,7 +17,6 @@ from types import CodeType, SimpleNamespace
 from typing import Any, NamedTuple
 from unittest.mock import patch
 
-from consensus_lab.board.narrator.suspects import Suspect
 from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import Lesson, find_lesson
 from consensus_lab.grading.projects.bank import Answer, hand_in, known_bugs
@@ -27,8 +26,9 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read
 from consensus_lab.language.command_lines import words_of
 from consensus_lab.migrations.failure_messages import command_in
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.narrator.suspects import Suspect
 from consensus_lab.sim import World
+from consensus_lab.user_code.user_modules import load_module
 
 FAULTY = ("wrong_answers", "wrong_variants")
 RIGHT_CLASSES = ("Viewstamped", "RoundsStore")

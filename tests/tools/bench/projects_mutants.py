@@ -31,9 +31,9 @@ from consensus_lab.grading.projects import runs
 from consensus_lab.grading.projects.bank import Answer, hand_in
 from consensus_lab.grading.projects.guards import guarding
 from consensus_lab.grading.pytest_plugin.submission import Submission
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.time_limit import time_limit
+from consensus_lab.user_code.user_modules import load_module
 from tests.tools.bench.mutation import Mutant, mutants_of
 
 RESULTS = Path(__file__).parents[3] / "build" / "mutants.json"

@@ -30,9 +30,9 @@ from consensus_lab.grading.pytest_plugin.ledger import STAGE_LIMIT
 from consensus_lab.grading.pytest_plugin.submission import Submission
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import Filing, filing
+from consensus_lab.user_code.time_limit import time_limit
+from consensus_lab.user_code.user_modules import load_module
 from tests.tools.bench.projects_marks import tests_of
 
 OTHER_CHECK = "another check"

@@ -177,7 +177,7 @@ def measure_keys(terminal: Terminal, keys: dict[str, bytes]) -> float:
 
 def measure_stories(shows_diagram: bool) -> float:
     """Print the processor time for a round of the stories, from the key's action to the lines. Return its median."""
-    from consensus_lab.scenarios.plugins.catalogue import scenario_files
+    from consensus_lab.plugins.catalogue import scenario_files
     from consensus_lab.tui.board.model import BoardModel
     from consensus_lab.tui.board.page import page
     from consensus_lab.tui.opening import open_session

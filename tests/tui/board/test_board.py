@@ -9,10 +9,10 @@ import pytest
 from consensus_lab.board.lectures import lecture_files
 from consensus_lab.kernel.trace import Header, read
 from consensus_lab.language.line_breaks import columns
+from consensus_lab.plugins.catalogue import scenario_files
+from consensus_lab.plugins.chapters import chapters
 from consensus_lab.protocols import paxos
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
-from consensus_lab.scenarios.plugins.chapters import chapters
 from consensus_lab.sim import Crash, Drop, Partition, WorldTrace
 from consensus_lab.tui.board import menus
 from consensus_lab.tui.board.model import BoardModel

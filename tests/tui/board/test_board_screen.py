@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from textual import events
 
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.keys import BOARD_GROUPS, every_key

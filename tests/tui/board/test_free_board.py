@@ -10,11 +10,11 @@ from textual import events
 from textual.widgets import Static
 
 from consensus_lab.cli import play, run
+from consensus_lab.plugins.catalogue import make_cast, protocols, scenario_files, settings_of
+from consensus_lab.plugins.chapters import chapters, key_stories, topics
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.scenarios.free.boards import free_board
 from consensus_lab.scenarios.free.experiments import typed
-from consensus_lab.scenarios.plugins.catalogue import make_cast, protocols, scenario_files, settings_of
-from consensus_lab.scenarios.plugins.chapters import chapters, key_stories, topics
-from consensus_lab.scenarios.plugins.descriptor import descriptors
 from consensus_lab.sim import Crash
 from consensus_lab.site.reference import cast_list
 from consensus_lab.tui.board.model import BoardModel

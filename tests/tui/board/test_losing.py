@@ -4,8 +4,8 @@ import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.free.boards import free_board, free_boards
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import Choice, Deliver, Drop, Reset
 from consensus_lab.sim.faults import why_never_fails

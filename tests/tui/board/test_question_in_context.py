@@ -4,7 +4,7 @@ import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
 from consensus_lab.tui.opening import open_session

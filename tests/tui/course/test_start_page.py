@@ -15,8 +15,8 @@ from consensus_lab.grading.lessons import course, find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.line_breaks import columns
+from consensus_lab.plugins.chapters import chapters
 from consensus_lab.scenarios.free.boards import free_boards
-from consensus_lab.scenarios.plugins.chapters import chapters
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.board.path_picture import BEGUN, DONE, LETTERS, NOT_BEGUN, mark_meanings
 from consensus_lab.tui.board.start import StartPage

@@ -21,7 +21,6 @@ from consensus_lab.grading.runner import warm_process
 from consensus_lab.grading.workbook import start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.catalogue import speaking
-from consensus_lab.scenarios.time_limit import ticking_by_thread
 from consensus_lab.tui import refusing_input
 from consensus_lab.tui.course.entries import walk_for
 from consensus_lab.tui.course.keys import prediction_keys, step_keys, writing_keys
@@ -30,6 +29,7 @@ from consensus_lab.tui.course.walk import Walk
 from consensus_lab.tui.course.writing import WritingScreen
 from consensus_lab.tui.keys import every_key
 from consensus_lab.tui.opening import open_session
+from consensus_lab.user_code.time_limit import ticking_by_thread
 from tests.course.steps.own_lesson import invoke
 from tests.patience import PATIENCE
 from tests.tui.screens import on_screen, running, screen_text, typed

@@ -6,7 +6,7 @@ from unittest.mock import patch
 import pytest
 
 from consensus_lab.board.lectures.reading import read_lecture
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.saved_files import SaveDetector, stamp_of
 from consensus_lab.tui.presenting.saved_talk import matching_places
 from tests.tui.presenting.lecture_hall import LECTURE, presenting, remote_for, save

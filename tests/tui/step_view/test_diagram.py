@@ -11,7 +11,7 @@ from textual.theme import BUILTIN_THEMES
 from consensus_lab.kernel import Links
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.plugins.catalogue import make_cast, scenario_files
+from consensus_lab.plugins.catalogue import make_cast, scenario_files
 from consensus_lab.sim import Crash, Cut, Drop, Duplicate, Pause
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.opening import open_session

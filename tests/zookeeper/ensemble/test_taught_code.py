@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 from kazoo.exceptions import LockTimeout
 
-from consensus_lab.scenarios import user_modules
+from consensus_lab.user_code import user_modules
 from consensus_lab.zookeeper.client import CreateMode, NoNodeError
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.recipes.basics import children_of

@@ -23,7 +23,7 @@ from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.lessons import STEPS, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.zab.messages import ACK, PING, REQUEST, Zxid
-from consensus_lab.scenarios.user_files import decoded
+from consensus_lab.user_code.user_files import decoded
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.core.requests import REQUEST_RECORDS, decode_request
 from consensus_lab.zookeeper.core.session_opening import decode_greeting

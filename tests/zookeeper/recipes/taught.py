@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.client import ZooKeeper, again
 from consensus_lab.zookeeper.recipes import (
     barriers,

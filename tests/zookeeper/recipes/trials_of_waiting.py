@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again, enter, leave
 from consensus_lab.zookeeper.recipes import barriers, election, locks, semaphore
 from consensus_lab.zookeeper.recipes.basics import children_of

@@ -7,7 +7,7 @@ import pytest
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.scenes.folds import last_answers
 from consensus_lab.board.terminal import draw
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.zookeeper.client.send_thread import SendThread
 from consensus_lab.zookeeper.core.database import Database

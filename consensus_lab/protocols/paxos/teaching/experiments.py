@@ -7,13 +7,13 @@ from collections.abc import Sequence
 
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import settings_of
 from consensus_lab.protocols.voting.teaching.experiments import (
     ProposerExperiments,
     proposal_for,
     proposers_of,
 )
 from consensus_lab.scenarios.free.offered import Experiment
-from consensus_lab.scenarios.plugins.catalogue import settings_of
 from consensus_lab.sim import World, WorldStep
 
 

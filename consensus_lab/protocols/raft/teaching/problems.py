@@ -13,9 +13,9 @@ from functools import cache
 from itertools import product
 from typing import Any, Literal
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.problems.problem import (
     Problem,
     ProblemRandom,

@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.problems.problem import (
     Problem,
     ProblemRandom,

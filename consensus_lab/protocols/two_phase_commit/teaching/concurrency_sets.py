@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 from consensus_lab.check import reachable
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import protocol
 from consensus_lab.protocols.two_phase_commit.invariants import Voter
-from consensus_lab.scenarios.plugins.catalogue import protocol
 from consensus_lab.sim import World
 from consensus_lab.site.tables import markdown_table
 

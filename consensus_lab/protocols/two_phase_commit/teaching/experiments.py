@@ -13,11 +13,11 @@ from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import recast, settings_of
 from consensus_lab.scenarios.free.offered import Experiment
-from consensus_lab.scenarios.plugins.catalogue import recast, settings_of
 from consensus_lab.scenarios.script_runner import switched_on
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import Impossible, RuleFailed, World, WorldStep
+from consensus_lab.user_code.time_limit import rule_limit
 
 
 def votes(world: World, steps: Sequence[WorldStep]) -> Iterator[Experiment]:

@@ -7,8 +7,8 @@ problem on three-phase commit shares the helpers, so states and messages go by n
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.problems.problem import (
     Problem,
     ProblemRandom,

@@ -7,7 +7,7 @@ from io import StringIO
 
 from consensus_lab.kernel import Address, Context, Process
 from consensus_lab.kernel.context import Effect, TimeLimit
-from consensus_lab.scenarios.time_limit import PATIENCE, time_limit
+from consensus_lab.user_code.time_limit import PATIENCE, time_limit
 
 
 def effects_of(

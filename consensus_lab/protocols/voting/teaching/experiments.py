@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.notation import render
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.catalogue import NO_REQUESTS, words_of
 from consensus_lab.scenarios.free.offered import (
     MOST,
     Experiment,
@@ -16,7 +17,6 @@ from consensus_lab.scenarios.free.offered import (
     with_one_more,
 )
 from consensus_lab.scenarios.free.typed import submits
-from consensus_lab.scenarios.plugins.catalogue import NO_REQUESTS, words_of
 from consensus_lab.sim import World, WorldStep
 
 COLOURS = (

@@ -14,10 +14,10 @@ from typing import Any
 
 from consensus_lab.board.branches import next_round
 from consensus_lab.board.deck import Deck, StoryNarration
-from consensus_lab.board.narrator.events import is_heartbeat
 from consensus_lab.board.svg.export import export_round, slides_of
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import language, tr
+from consensus_lab.narrator.events import is_heartbeat
 from consensus_lab.presentation.facts import Names
 from consensus_lab.presentation.picture import Board, Chip
 from consensus_lab.protocols.zab.application import Increment

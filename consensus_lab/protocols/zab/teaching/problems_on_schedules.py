@@ -4,9 +4,9 @@ from collections.abc import Mapping, Sequence
 from itertools import combinations, permutations
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.problems.problem import (
     Problem,
     ProblemRandom,

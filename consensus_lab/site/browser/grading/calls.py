@@ -29,9 +29,9 @@ from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim import RuleFailed
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.time_limit import rule_limit
 
 HOME = Path("/home/pyodide")
 LATE_IMPORTS = (

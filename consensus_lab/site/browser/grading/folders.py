@@ -41,9 +41,9 @@ from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios import time_limit
-from consensus_lab.scenarios.user_files import python_text
 from consensus_lab.site.browser.grading.importing import merged_record
+from consensus_lab.user_code import time_limit
+from consensus_lab.user_code.user_files import python_text
 
 Json = dict[str, Any]
 

@@ -14,13 +14,13 @@ from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.site.browser import questions
 from consensus_lab.site.browser.edited_rules import Edits
 from consensus_lab.site.browser.grading.step_replay import notice_of_missing_rules
 from consensus_lab.site.browser.lesson_boards import exported_run, with_prints
 from consensus_lab.site.browser.live_story import LiveStory
+from consensus_lab.user_code import time_limit
 
 Json = dict[str, Any]
 

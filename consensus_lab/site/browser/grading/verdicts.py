@@ -28,9 +28,9 @@ from consensus_lab.grading.runner.ready_session import run_pytest
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.scenarios import time_limit
 from consensus_lab.scenarios.replay import recorded_scenario
 from consensus_lab.site.browser.lesson_boards import with_prints
+from consensus_lab.user_code import time_limit
 
 Json = dict[str, Any]
 FILE_AND_LINE = re.compile(

@@ -10,11 +10,11 @@ from dataclasses import fields, is_dataclass
 
 from rich.text import Text
 
-from consensus_lab.board.narrator.steps import held_back
-from consensus_lab.board.narrator.values import written
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.display import NOTHING, Listing, Outline, brief
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.steps import held_back
+from consensus_lab.narrator.values import written
 from consensus_lab.sim.machine import Machine
 from consensus_lab.tui.colours import Colours
 from consensus_lab.tui.describe import node_status, role, time_left

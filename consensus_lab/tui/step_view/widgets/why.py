@@ -12,11 +12,11 @@ from typing import Any
 
 from rich.text import Text
 
-from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.display import message_text
 from consensus_lab.kernel.trace import NO_RULE, header_for
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.sim import World, WorldStep
 from consensus_lab.sim.printing import printed_in
 from consensus_lab.tui.colours import Colours

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.configuration.properties import decode_keeping_bytes
 
 APACHE_FILES = ("zookeeper-env.sh", "java.env")

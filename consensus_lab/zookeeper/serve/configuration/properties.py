@@ -18,7 +18,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import NOT_UNICODE, decode, line_of_error
 from consensus_lab.language.typed_text import WIDE
 from consensus_lab.net.platforms import WINDOWS
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 
 BLANKS = " \t\f"
 ESCAPES = {"t": "\t", "n": "\n", "r": "\r", "f": "\f"}

@@ -15,7 +15,7 @@ from typing import Any
 
 from consensus_lab.language.bad_input import BadInput, cited
 from consensus_lab.language.decoding import decode
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.core.data_node import MAX_EXTENDED_SERVER_ID
 from consensus_lab.zookeeper.quorum.membership import Member, Membership, read_member, read_membership
 from consensus_lab.zookeeper.serve.configuration.listening import is_wildcard

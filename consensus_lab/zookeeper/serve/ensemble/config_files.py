@@ -17,7 +17,7 @@ from io import StringIO
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership
 from consensus_lab.zookeeper.serve.configuration.properties import (
     BLANKS,

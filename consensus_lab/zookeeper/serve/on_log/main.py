@@ -19,10 +19,10 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose
 from consensus_lab.language.sentences import tr
+from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.protocols.replicated_log import Submit
-from consensus_lab.scenarios.plugins.descriptor import descriptors
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_class
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_class
 from consensus_lab.zookeeper.serve.configuration.config import read_config
 from consensus_lab.zookeeper.serve.errors import ServeError
 from consensus_lab.zookeeper.serve.faults.orders import Orders

@@ -15,9 +15,9 @@ from tempfile import TemporaryDirectory
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.protocols.election.elector import Elector
-from consensus_lab.scenarios.time_limit import time_limit
-from consensus_lab.scenarios.user_files import read_text
-from consensus_lab.scenarios.user_modules import MODULES, load_class
+from consensus_lab.user_code.time_limit import time_limit
+from consensus_lab.user_code.user_files import read_text
+from consensus_lab.user_code.user_modules import MODULES, load_class
 from consensus_lab.zookeeper.own_parts import REPLACEABLE
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import is_of_the_library, own_attributes

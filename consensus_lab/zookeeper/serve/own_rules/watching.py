@@ -27,7 +27,7 @@ from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import in_english, tr
-from consensus_lab.scenarios.time_limit import IDLE, PATIENCE, rule_limit, too_long
+from consensus_lab.user_code.time_limit import IDLE, PATIENCE, rule_limit, too_long
 from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of

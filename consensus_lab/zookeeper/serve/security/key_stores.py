@@ -18,7 +18,7 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 from consensus_lab.language.decoding import decode
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.errors import MissingError, StoreError
 
 # -- JKS ---------------------------------------------------------------------------------------------------------------

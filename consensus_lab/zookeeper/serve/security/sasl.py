@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode_file
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.errors import KerberosError, StoreError
 from consensus_lab.zookeeper.wire.digest_md5 import REALM, SaslError, directives, response
 

@@ -19,7 +19,7 @@ from weakref import WeakSet
 
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode_file
-from consensus_lab.scenarios.user_files import read_small_file
+from consensus_lab.user_code.user_files import read_small_file
 from consensus_lab.zookeeper.serve.configuration.config import Config
 from consensus_lab.zookeeper.serve.configuration.listening import Hosts, described, is_wildcard
 from consensus_lab.zookeeper.serve.configuration.settings import Settings, TlsSettings, listening_host

@@ -5,8 +5,6 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping, Sequence
 
-from consensus_lab.board.narrator.events import content_of
-from consensus_lab.board.narrator.lines import Line, Weight
 from consensus_lab.grading.findings import Finding
 from consensus_lab.grading.pictures.rows import State, point_of_failure, without_unchanged
 from consensus_lab.grading.pictures.runs import Stretch, compared_stretch
@@ -15,6 +13,8 @@ from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.kernel import Decide
 from consensus_lab.kernel.failure import WrongReturn
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import content_of
+from consensus_lab.narrator.lines import Line, Weight
 from consensus_lab.presentation.comparison import Action, Comparison
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.sim import Deliver, Submit, World

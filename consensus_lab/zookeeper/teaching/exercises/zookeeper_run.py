@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from consensus_lab.board.narrator.events import happening, lost_in
-from consensus_lab.board.narrator.lines import Line, Weight, up_to_the_end
 from consensus_lab.grading import reports
 from consensus_lab.kernel import Decide, Disconnected, Send
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import happening, lost_in
+from consensus_lab.narrator.lines import Line, Weight, up_to_the_end
 from consensus_lab.sim import Choice, Deliver, Fire, Reset, Submit, Sync, World, WorldStep
 from consensus_lab.sim.moves import OfEnvelope
 from consensus_lab.zookeeper.teaching.observed.reading import client_names, error_of, quoted, reason, server_of

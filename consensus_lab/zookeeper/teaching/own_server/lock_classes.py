@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from consensus_lab.grading.admission import admit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.user_code.time_limit import time_limit
 from consensus_lab.zookeeper.client import ZooKeeper, write
 from consensus_lab.zookeeper.recipes.locks import Lock, WriteLock
 from consensus_lab.zookeeper.serve.own_rules.sources import LOAD_WITHIN, ClassSource

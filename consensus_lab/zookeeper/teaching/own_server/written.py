@@ -24,8 +24,8 @@ from consensus_lab.grading.lessons import Lesson, find_lesson, recognized
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.scenarios.user_files import python_name, read_text
-from consensus_lab.scenarios.user_modules import classes_in, load_class, load_module
+from consensus_lab.user_code.user_files import python_name, read_text
+from consensus_lab.user_code.user_modules import classes_in, load_class, load_module
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.serve.own_rules.sources import ClassSource, is_peer, is_server_class, load_classes
 from consensus_lab.zookeeper.teaching.own_server.admission import remedies_for, remedy_for

@@ -13,11 +13,11 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from consensus_lab.board.narrator.events import content_of
 from consensus_lab.kernel import Address, Cast, Context, Process, View, message, upon
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import content_of
 from consensus_lab.net.right_of_way import give_way
 from consensus_lab.presentation.facts import Event, Names
 from consensus_lab.presentation.picture import QUIET, Board, Chip, Standing

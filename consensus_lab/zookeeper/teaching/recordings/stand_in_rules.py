@@ -21,7 +21,7 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import call_with_limit
+from consensus_lab.user_code.time_limit import call_with_limit
 from consensus_lab.zookeeper.serve.ensemble.user_rules import layers_of, own_attributes, with_rules
 from consensus_lab.zookeeper.teaching.recordings.forgetting import ForgetfulStandIn
 

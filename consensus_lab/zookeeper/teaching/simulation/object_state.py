@@ -24,7 +24,7 @@ from collections.abc import Callable, Hashable
 from contextlib import nullcontext
 from typing import Any, NamedTuple, Protocol
 
-from consensus_lab.scenarios.breakpoints import breakpoints
+from consensus_lab.user_code.breakpoints import breakpoints
 
 
 class Incomparable(Exception):

@@ -23,7 +23,7 @@ from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.escaping import shortened
 from consensus_lab.net.platforms.processes import follow_input
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.user_code.time_limit import rule_limit
 from consensus_lab.zookeeper.client import KeeperState, SessionExpiredError
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.connect.client import Client

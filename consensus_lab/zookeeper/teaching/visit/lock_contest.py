@@ -18,7 +18,7 @@ from consensus_lab.installation import python_command
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.context import Send, TimeLimit
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.scenarios.time_limit import rule_limit
+from consensus_lab.user_code.time_limit import rule_limit
 from consensus_lab.zookeeper.client import SessionExpiredError, again
 from consensus_lab.zookeeper.connect.client import Client
 from consensus_lab.zookeeper.serve.faults.child import END_OF_OUTPUT, Child

@@ -1,7 +1,7 @@
 """The table of ballots leaves out old columns, but never one that it frames."""
 
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.paxos.teaching import ballots
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import load_scenario
 
 

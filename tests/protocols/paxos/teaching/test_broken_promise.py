@@ -1,9 +1,9 @@
 """The board of the experiment that the chapter on Paxos invites: an acceptor that accepts every proposal."""
 
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.protocols import paxos
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.teaching.board import board
-from consensus_lab.scenarios.plugins.catalogue import words_of
 from consensus_lab.sim import World
 from consensus_lab.sim.reading import read_choice
 

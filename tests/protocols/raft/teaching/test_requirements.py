@@ -8,7 +8,7 @@ from consensus_lab.grading.findings import Refuted
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.promises.judge import keeps
 from consensus_lab.protocols.raft.teaching.exercises import requirements as raft
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 
 REQUIREMENTS = {
     "Voter": raft.votes_once_for_an_up_to_date_log,

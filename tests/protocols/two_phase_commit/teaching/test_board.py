@@ -3,12 +3,12 @@
 import pytest
 
 from consensus_lab.board.deck import deck_of
+from consensus_lab.plugins.catalogue import words_of
 from consensus_lab.protocols import two_phase_commit
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import Commit
 from consensus_lab.protocols.two_phase_commit.teaching.board import board, plain_witness
 from consensus_lab.protocols.two_phase_commit.teaching.lanes import DATA, VOTE
-from consensus_lab.scenarios.plugins.catalogue import words_of
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.sim import World
 from consensus_lab.sim.reading import read_choice

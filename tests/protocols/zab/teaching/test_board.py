@@ -6,9 +6,9 @@ import pytest
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.style import well_formed
+from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.protocols.zab.messages import PACKETS, RECONFIG_PACKETS, ZabState
 from consensus_lab.protocols.zab.teaching.board import ACCEPTED, ANSWER, BOARDS, EPOCH, board, column_at
-from consensus_lab.scenarios.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.scenario import from_text, load_scenario
 
 STORIES = [name.removeprefix("zab/") for name in scenario_files() if name.startswith("zab/")]

@@ -12,6 +12,7 @@ import pytest
 from consensus_lab.kernel import Context
 from consensus_lab.kernel.quorum import Majority
 from consensus_lab.language.bad_input import BadInput
+from consensus_lab.plugins.descriptor import descriptor
 from consensus_lab.protocols.election import peer as election
 from consensus_lab.protocols.election.elector import Elector
 from consensus_lab.protocols.election.messages import Vote, Zxid
@@ -24,8 +25,7 @@ from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.zab import peer as zab
 from consensus_lab.protocols.zab.messages import Connected
 from consensus_lab.protocols.zab.server import Settings
-from consensus_lab.scenarios.plugins.descriptor import descriptor
-from consensus_lab.scenarios.user_modules import load_class
+from consensus_lab.user_code.user_modules import load_class
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 

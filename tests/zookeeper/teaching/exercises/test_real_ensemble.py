@@ -7,7 +7,7 @@ import pytest
 
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
 from consensus_lab.zookeeper.teaching.exercises.servers import real_ensemble
 from consensus_lab.zookeeper.teaching.exercises.servers.ensemble_clients import Work

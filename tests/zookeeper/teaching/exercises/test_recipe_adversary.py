@@ -9,8 +9,8 @@ from consensus_lab.grading.findings import NeverEnds, Refuted
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.migrations.recipes import OneListingQueue
 from consensus_lab.scenarios.replay import load_trace, replay
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.sim.trace_files import filing
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.recipes.barriers import Barrier, DoubleBarrier
 from consensus_lab.zookeeper.recipes.configuration import Configuration, Follower
 from consensus_lab.zookeeper.recipes.coordination import Worker

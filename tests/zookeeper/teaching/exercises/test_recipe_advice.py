@@ -19,7 +19,7 @@ from consensus_lab.grading.lessons import lessons
 from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.scenarios.replay import load_trace
 from consensus_lab.scenarios.replay import replay as replay_trace
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.core.data_tree import DataTree
 from consensus_lab.zookeeper.teaching.exercises import recipes
 from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import withstands

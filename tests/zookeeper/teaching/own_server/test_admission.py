@@ -17,8 +17,8 @@ from consensus_lab.grading.admission import fields_of, remedies_for
 from consensus_lab.grading.grade import grade
 from consensus_lab.grading.lessons import SOLUTIONS, find_lesson, lessons
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.user_modules import load_class, load_module
 from consensus_lab.site.browser.grading.step_replay import simulated
+from consensus_lab.user_code.user_modules import load_class, load_module
 from consensus_lab.zookeeper.core.sessions import SessionTracker
 from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer

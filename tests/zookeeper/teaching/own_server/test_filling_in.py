@@ -10,8 +10,8 @@ from consensus_lab.cli.learn import command
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.course.steps.earlier_work import fill_in, filled_in
 from consensus_lab.course.steps.methods import with_method
-from consensus_lab.scenarios.user_modules import load_module
 from consensus_lab.site.browser.grading import folders
+from consensus_lab.user_code.user_modules import load_module
 from tests.zookeeper.teaching.own_server.learner import write
 
 WITH_HELPERS = "def may_commit(self, zxid):\n    return self.twice(zxid)\n\ndef twice(self, x):\n    return double(x)\n"

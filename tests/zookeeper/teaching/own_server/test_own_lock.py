@@ -6,7 +6,7 @@ import pytest
 
 from consensus_lab.grading.exercise_checks import script
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios.plugins.catalogue import make_cast
+from consensus_lab.plugins.catalogue import make_cast
 from consensus_lab.zookeeper.recipes.locks import Lock
 from consensus_lab.zookeeper.teaching.own_server.lock_classes import lock_and_store
 from consensus_lab.zookeeper.teaching.own_server.own_lock import cast_parameters, lock_in

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.scenarios import time_limit
+from consensus_lab.user_code import time_limit
 from consensus_lab.zookeeper.teaching.recordings.following import Following
 from consensus_lab.zookeeper.teaching.recordings.recording import read_line
 from consensus_lab.zookeeper.teaching.recordings.znodes import LOST, KnownTree, Znode, board_of

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from consensus_lab.board.narrator.steps import sentence
 from consensus_lab.kernel.display import message_text
+from consensus_lab.narrator.steps import sentence
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.scenarios.spacetime import export

@@ -9,9 +9,9 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from consensus_lab.board.narrator.stuck import largest_side_of
 from consensus_lab.kernel import View
 from consensus_lab.kernel.client import Answered, AskAgain, Call
+from consensus_lab.narrator.stuck import largest_side_of
 from consensus_lab.presentation.facts import (
     DETAIL,
     RESULT,

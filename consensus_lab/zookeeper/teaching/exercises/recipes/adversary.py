@@ -22,8 +22,8 @@ from collections.abc import Callable, Iterator
 
 from consensus_lab.grading.findings import overridden_by
 from consensus_lab.grading.judged import tally
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.time_limit import rule_limit
 from consensus_lab.zookeeper.teaching.exercises.recipes.disturbances import repeated_disturbances, single_disturbances
 from consensus_lab.zookeeper.teaching.exercises.recipes.edge_cases import edge_case_games
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game

@@ -10,7 +10,6 @@ from inspect import getmembers, iscoroutinefunction
 from pathlib import Path
 from types import CodeType
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.grading.failing_case import ReplayedCase
 from consensus_lab.grading.findings import Finding, SubjectCase
 from consensus_lab.grading.promises.common_errors import it_raised
@@ -19,6 +18,7 @@ from consensus_lab.grading.still_fails import no_longer_fails, still_fails
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.failure import WrongReturn, files_of, last_own_line
 from consensus_lab.language.sentences import tr, translated
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.presentation.comparison import Comparison, Section
 from consensus_lab.sim.printing import Printed
 from consensus_lab.zookeeper import client

@@ -22,7 +22,7 @@ from consensus_lab.grading.pictures.paths import PathTracer, Visit
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import CodePath, PathLine
-from consensus_lab.scenarios.time_limit import time_limit
+from consensus_lab.user_code.time_limit import time_limit
 from consensus_lab.zookeeper.teaching.exercises.pictures import shortened
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final

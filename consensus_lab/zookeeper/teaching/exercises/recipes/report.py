@@ -11,17 +11,17 @@ from itertools import groupby
 from typing import NoReturn
 from weakref import WeakKeyDictionary
 
-from consensus_lab.board.narrator.lines import MARGIN, repeated
 from consensus_lab.grading.failure import Failure
 from consensus_lab.grading.findings import Finding, NeverEnds, Refuted, not_written, plain_reason
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.lines import MARGIN, repeated
 from consensus_lab.presentation.comparison import Section
-from consensus_lab.scenarios.breakpoints import breakpoints
-from consensus_lab.scenarios.debugging import unnoticed
-from consensus_lab.scenarios.time_limit import rule_limit
 from consensus_lab.sim.pickers import Seeded
 from consensus_lab.sim.printing import Printed
+from consensus_lab.user_code.breakpoints import breakpoints
+from consensus_lab.user_code.debugging import unnoticed
+from consensus_lab.user_code.time_limit import rule_limit
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.lost_game import LostGame, uncaught_error_plainly, what_happened
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import Replay, is_final

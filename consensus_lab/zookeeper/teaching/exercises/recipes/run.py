@@ -14,12 +14,12 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any, NamedTuple, NoReturn
 
-from consensus_lab.board.narrator.rounds import joined
 from consensus_lab.grading.findings import plain_reason
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.kernel import Disconnected, Start
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.rounds import joined
 from consensus_lab.zookeeper.client.cnxn import ENDED
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import METHODS, brief
 from consensus_lab.zookeeper.teaching.simulation import messages as m

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
-from consensus_lab.scenarios.breakpoints import breakpoints
+from consensus_lab.user_code.breakpoints import breakpoints
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game, Move, is_ordinary_step
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
 from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step

@@ -35,7 +35,7 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.ports import HOST
-from consensus_lab.scenarios.user_modules import load_class
+from consensus_lab.user_code.user_modules import load_class
 from consensus_lab.zookeeper.serve.local_ensemble import LocalEnsemble, ServerProcess
 from consensus_lab.zookeeper.serve.own_rules.sources import is_server_class
 from consensus_lab.zookeeper.teaching.exercises.servers.ensemble_clients import JOBS, PATIENCE, Work, session

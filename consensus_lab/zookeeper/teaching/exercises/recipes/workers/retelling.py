@@ -11,9 +11,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from consensus_lab.board.narrator.events import content_of
-from consensus_lab.board.narrator.lines import Line, Weight, without_repetitions
 from consensus_lab.language.sentences import tr
+from consensus_lab.narrator.events import content_of
+from consensus_lab.narrator.lines import Line, Weight, without_repetitions
 from consensus_lab.presentation.comparison import Item, Section
 from consensus_lab.sim import Deliver
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import Game

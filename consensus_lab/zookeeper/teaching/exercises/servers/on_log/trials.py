@@ -33,8 +33,8 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.ports import HOST
 from consensus_lab.presentation.facts import Names
-from consensus_lab.scenarios.time_limit import rule_limit
-from consensus_lab.scenarios.user_modules import load_module
+from consensus_lab.user_code.time_limit import rule_limit
+from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.client import ConnectionLoss, SessionExpiredError, ZooKeeper, again
 from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.recipe_run import OURS

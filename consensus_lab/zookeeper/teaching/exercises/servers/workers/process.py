@@ -21,7 +21,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import choose as choose_language
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.net.platforms.processes import follow_input
-from consensus_lab.scenarios.user_modules import load_class
+from consensus_lab.user_code.user_modules import load_class
 from consensus_lab.zookeeper.client import ZooKeeper
 from consensus_lab.zookeeper.connect import NoServer, connect
 from consensus_lab.zookeeper.connect.recipe_run import OURS
