@@ -45,9 +45,9 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.failure import is_users_file
-from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.introspection import names_in
-from consensus_lab.kernel.state import (
+from consensus_lab.kernel.state.freezing import is_same_state
+from consensus_lab.kernel.state.layout import (
     ATOMS,
     CACHED,
     PLAIN,
@@ -172,8 +172,9 @@ def put_back(variables: Iterable[Variable]) -> None:
 
 
 # -- finding what all nodes share --------------------------------------------------------------------------------------
-# `kernel.state` says what any value consists of, but it stops at code: modules, classes, functions, and the members of
-# an Enum. The user's code can hold data, too. So this walk enters that code, and leaves all else to the kernel.
+# `kernel.state.layout` says what any value consists of, but it stops at code: modules, classes, functions, and the
+# members of an Enum. The user's code can hold data, too. So this walk enters that code, and leaves all else to the
+# kernel.
 
 RAN: set[Any] = set()
 """The parts of a user's code that have run. `unused_rules` adds methods, and the site's editor adds changed lines.

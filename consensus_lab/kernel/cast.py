@@ -24,8 +24,8 @@ from consensus_lab.kernel.message import Address
 from consensus_lab.kernel.process import Process
 from consensus_lab.kernel.recurrence import Recurrence
 from consensus_lab.kernel.service import Service
-from consensus_lab.kernel.sharing import note_shared_objects
-from consensus_lab.kernel.state import PACKAGE_PREFIX as PACKAGE_PREFIX
+from consensus_lab.kernel.state.layout import PACKAGE_PREFIX as PACKAGE_PREFIX
+from consensus_lab.kernel.state.sharing import note_shared_objects
 
 CLIENT: Address = "client"
 """The sender of requests. It is not a node, so a message sent to it is a reply that leaves the system."""

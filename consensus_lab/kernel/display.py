@@ -22,7 +22,7 @@ from consensus_lab.kernel.message import Address, defaults_of
 from consensus_lab.kernel.missing_votes import missing_votes
 from consensus_lab.kernel.notation import alike, has_fields, render
 from consensus_lab.kernel.quorum import Majority, Quorum
-from consensus_lab.kernel.state import contains_itself
+from consensus_lab.kernel.state.layout import contains_itself
 
 NOTHING = "∅"
 

@@ -19,9 +19,9 @@ from functools import cache, lru_cache
 from types import ModuleType
 from typing import Any, NamedTuple
 
-from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.kernel.message import Disconnected, Recovered, Start, defaults_of
-from consensus_lab.kernel.state import attributes_of, is_helper, is_immutable
+from consensus_lab.kernel.state.freezing import looks_same
+from consensus_lab.kernel.state.layout import attributes_of, is_helper, is_immutable
 from consensus_lab.language.bad_input import cited
 from consensus_lab.language.typed_text import QUOTED
 

@@ -6,8 +6,8 @@ A rule is a method with the decorator ``@upon(Kind, when=State)``. This is the r
 A subclass overrides a rule by the method's name and does not repeat the decorator; exercises replace one rule of a
 protocol in this way. A class with several bases plays all their roles and has the rules of all of them. Paxos is
 usually run like that, with proposer, acceptor and learner in one process. A field without a default gets its first
-value from the cast. Rules may change any attribute, and `kernel.state` says what that includes. The same process runs
-in the simulator, in the checker and on a real machine.
+value from the cast. Rules may change any attribute, and `kernel.state.layout` says what that includes. The same
+process runs in the simulator, in the checker and on a real machine.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from consensus_lab.kernel.context import Context, Rule
-from consensus_lab.kernel.copying import copy_object
 from consensus_lab.kernel.display import Awaited, Listing, Outline
-from consensus_lab.kernel.state import UnsupportedState, found_in, is_helper, is_users_class, slots_of
+from consensus_lab.kernel.state.copying import copy_object
+from consensus_lab.kernel.state.layout import UnsupportedState, found_in, is_helper, is_users_class, slots_of
 
 
 def upon[Handler: Callable[..., None]](

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass, replace
 from typing import Any
 
-from consensus_lab.kernel.copying import Copies, rebuild
-from consensus_lab.kernel.sharing import shared_objects
-from consensus_lab.kernel.state import ATOMS, is_immutable, layout_of
+from consensus_lab.kernel.state.copying import Copies, rebuild
+from consensus_lab.kernel.state.layout import ATOMS, is_immutable, layout_of
+from consensus_lab.kernel.state.sharing import shared_objects
 
 
 @dataclass(frozen=True)

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address, Decide, Decision, Send, Service
 from consensus_lab.kernel.failure import leads
-from consensus_lab.kernel.freezing import looks_same
+from consensus_lab.kernel.state.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.events import content_of
 from consensus_lab.narrator.lines import fitting

@@ -9,8 +9,8 @@ from typing import Any
 
 from consensus_lab.kernel import Process
 from consensus_lab.kernel.display import message_text
-from consensus_lab.kernel.freezing import looks_same
-from consensus_lab.kernel.state import is_users_class
+from consensus_lab.kernel.state.freezing import looks_same
+from consensus_lab.kernel.state.layout import is_users_class
 from consensus_lab.narrator.clues.terms import TERM_WORDS
 from consensus_lab.narrator.values import Detail, written
 from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, fact

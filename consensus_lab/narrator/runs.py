@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 from consensus_lab.kernel import CLIENT, Address, Append, Decide, Decision, Effect, Force, Links, Process, Send
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.kernel.failure import leads
-from consensus_lab.kernel.freezing import have_same_fields, looks_same
 from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.state.freezing import have_same_fields, looks_same
 from consensus_lab.language import line_breaks
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr

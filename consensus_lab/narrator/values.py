@@ -16,7 +16,7 @@ from consensus_lab.kernel import Service
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.kernel.notation import field_names, has_fields, render
-from consensus_lab.kernel.state import contains_itself
+from consensus_lab.kernel.state.layout import contains_itself
 
 Write = Callable[[Any], str]
 """A function that writes a value: `written`, or `kernel.display.message_text` to match the labels of a picture."""

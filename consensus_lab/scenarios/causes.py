@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from consensus_lab.kernel import CLIENT, Address, Append, Force, Process, SetTimer
-from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.notation import alike
+from consensus_lab.kernel.state.freezing import is_same_state
 from consensus_lab.sim import Crash, Deliver, Fire, Recover, Submit, Sync, World, WorldStep
 from consensus_lab.sim.coverage import received_by
 from consensus_lab.sim.moves import OfEnvelope

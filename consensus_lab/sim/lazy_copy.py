@@ -17,9 +17,16 @@ from inspect import getattr_static
 from types import FunctionType
 from typing import Any
 
-from consensus_lab.kernel.copying import own
 from consensus_lab.kernel.process import Process
-from consensus_lab.kernel.state import ATOMS, UnsupportedState, found_in, is_immutable, is_users_class, known_immutable
+from consensus_lab.kernel.state.copying import own
+from consensus_lab.kernel.state.layout import (
+    ATOMS,
+    UnsupportedState,
+    found_in,
+    is_immutable,
+    is_users_class,
+    known_immutable,
+)
 from consensus_lab.sim.names_used import REVEALING, names_used_by
 
 ORIGINAL = "__original__"

@@ -12,7 +12,7 @@ from hypothesis import strategies as st
 from consensus_lab.check import Unfreezable, explore
 from consensus_lab.check.engine.freeze import freeze, freeze_message, freeze_process
 from consensus_lab.kernel import message
-from consensus_lab.kernel.copying import own
+from consensus_lab.kernel.state.copying import own
 from tests.check.toys import Counter, Keeps, PlainContainers, counters, fine
 
 

@@ -19,11 +19,11 @@ from consensus_lab.check.fuzz.search_state import bytes_in, opened_fields
 from consensus_lab.check.lint.trial import try_out
 from consensus_lab.check.symmetry import renamed
 from consensus_lab.kernel import Cast, Process, invariant, message, upon
-from consensus_lab.kernel.copying import own
 from consensus_lab.kernel.display import brief
-from consensus_lab.kernel.freezing import freeze_state
 from consensus_lab.kernel.notation import render
-from consensus_lab.kernel.state import UnsupportedState
+from consensus_lab.kernel.state.copying import own
+from consensus_lab.kernel.state.freezing import freeze_state
+from consensus_lab.kernel.state.layout import UnsupportedState
 from consensus_lab.narrator.values import written
 from consensus_lab.sim import Submit, World
 

@@ -26,7 +26,7 @@ from consensus_lab.board.stills.events import (
 )
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Address, Disconnected, Send
-from consensus_lab.kernel.state import is_users_class
+from consensus_lab.kernel.state.layout import is_users_class
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.own_designs import with_field_names
 from consensus_lab.narrator.stuck import split_of

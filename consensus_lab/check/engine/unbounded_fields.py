@@ -15,8 +15,8 @@ from itertools import pairwise
 from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.engine.local_states import LocalState, LocalStates
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.freezing import freeze_state
 from consensus_lab.kernel.process import variable_fields
+from consensus_lab.kernel.state.freezing import freeze_state
 
 MOST_SUSPECTS = 3
 """How many fields a verdict names. The first one is the most likely reason."""

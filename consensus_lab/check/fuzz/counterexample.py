@@ -25,8 +25,8 @@ from consensus_lab.check.fuzz.shortening import Stall, changes_process
 from consensus_lab.check.story import Story
 from consensus_lab.kernel import Address, Cast, Process, Service, SetTimer
 from consensus_lab.kernel.failure import leads
-from consensus_lab.kernel.freezing import looks_same
 from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.state.freezing import looks_same
 from consensus_lab.kernel.trace import NO_RULE, SECOND
 from consensus_lab.language import line_breaks
 from consensus_lab.language.line_breaks import columns

@@ -19,7 +19,7 @@ from typing import Any
 from consensus_lab.check.fuzz.search import Chance
 from consensus_lab.check.fuzz.search_state import SearchState, bytes_in, parts_of_object
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.freezing import looks_same
+from consensus_lab.kernel.state.freezing import looks_same
 
 
 class Family(IntEnum):

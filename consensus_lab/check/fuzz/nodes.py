@@ -44,9 +44,9 @@ from consensus_lab.kernel import (
     SetTimer,
 )
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.copying import as_received
 from consensus_lab.kernel.failure import unknown_receiver_error
 from consensus_lab.kernel.notation import render
+from consensus_lab.kernel.state.copying import as_received
 from consensus_lab.sim import Choice, Crash, Deliver, Fire, Recover, RuleFailed, Submit, Sync, World
 from consensus_lab.sim.append_only import Growing
 from consensus_lab.sim.coverage import watcher

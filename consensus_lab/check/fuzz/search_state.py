@@ -23,9 +23,9 @@ from typing import Any, NamedTuple
 
 from consensus_lab.kernel import CLIENT, Address, Cast, Decision, Disconnected, Effect, Node, Process, Recovered
 from consensus_lab.kernel.context import CancelTimer, Decide, Send, SetTimer
-from consensus_lab.kernel.freezing import have_same_fields, looks_same
 from consensus_lab.kernel.notation import field_names, parts_of
-from consensus_lab.kernel.state import attributes_of, is_helper, layout_of
+from consensus_lab.kernel.state.freezing import have_same_fields, looks_same
+from consensus_lab.kernel.state.layout import attributes_of, is_helper, layout_of
 from consensus_lab.sim import Crash, Deliver, Fire, Pick, Recover, Reset, Submit, Sync, World
 from consensus_lab.sim.machine import microseconds
 from consensus_lab.sim.network import Link

@@ -20,8 +20,8 @@ from consensus_lab.check.delta_debugging import halving, try_without_each
 from consensus_lab.check.engine.local_states import ADVICE
 from consensus_lab.check.story import Disagreement
 from consensus_lab.kernel import Address, Append, Cast, Decide, Force, Invariant, Links, Violation
-from consensus_lab.kernel.freezing import have_same_fields
 from consensus_lab.kernel.service import ANSWERED, Asked, Waiting, stall
+from consensus_lab.kernel.state.freezing import have_same_fields
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.sim import (
     Choice,

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.invariant import Unseen
-from consensus_lab.kernel.state import is_immutable
+from consensus_lab.kernel.state.layout import is_immutable
 from consensus_lab.sim.names_used import REVEALING, names_used
 
 Aspect = Literal["decisions", "at_rest", "faults", "undisturbed", "timeouts"]

@@ -18,9 +18,9 @@ from consensus_lab.check.engine.freeze import freeze
 from consensus_lab.check.incremental.observations import UNSET, FrozenField, Observation, ObservedNode, Values
 from consensus_lab.check.incremental.reads import ALL_FIELDS, ASPECTS, NodeRead, Question, SummaryQuestion
 from consensus_lab.kernel import Address, Cast, Invariant, Process
-from consensus_lab.kernel.freezing import StateFreezer, freeze_state
 from consensus_lab.kernel.process import fields_designed_by_user
-from consensus_lab.kernel.state import (
+from consensus_lab.kernel.state.freezing import StateFreezer, freeze_state
+from consensus_lab.kernel.state.layout import (
     ATOMS,
     UnsupportedState,
     found_in,

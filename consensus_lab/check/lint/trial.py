@@ -21,10 +21,10 @@ from consensus_lab.check.engine.freeze import Unfreezable, freeze_process
 from consensus_lab.check.lint.source import Finding
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.failure import where_raised
-from consensus_lab.kernel.freezing import is_same_state
 from consensus_lab.kernel.notation import render
 from consensus_lab.kernel.process import variable_fields
-from consensus_lab.kernel.state import UnsupportedState, is_immutable
+from consensus_lab.kernel.state.freezing import is_same_state
+from consensus_lab.kernel.state.layout import UnsupportedState, is_immutable
 from consensus_lab.language.sentences import tr
 from consensus_lab.sim import Choice, Impossible, RuleFailed, World, WorldStep
 from consensus_lab.sim.conditions import STORMY

@@ -13,7 +13,7 @@ from itertools import islice
 
 from consensus_lab.grading.pictures.steps import StepWords, command_text
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.freezing import looks_same
+from consensus_lab.kernel.state.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues.terms import TERM_WORDS
 from consensus_lab.narrator.lines import fitting

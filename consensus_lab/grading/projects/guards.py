@@ -39,9 +39,9 @@ from consensus_lab.grading.judged import notes
 from consensus_lab.grading.runner import probes
 from consensus_lab.kernel import Append, Context, Decide, Effect, Force, Process, Send, SetTimer
 from consensus_lab.kernel.context import TimeLimit
-from consensus_lab.kernel.freezing import TooLarge
 from consensus_lab.kernel.notation import field_names
-from consensus_lab.kernel.state import UnsupportedState, attributes_of, is_helper
+from consensus_lab.kernel.state.freezing import TooLarge
+from consensus_lab.kernel.state.layout import UnsupportedState, attributes_of, is_helper
 from consensus_lab.language.sentences import tr
 from consensus_lab.net.framing import LONGEST
 from consensus_lab.user_code.breakpoints import breakpoints

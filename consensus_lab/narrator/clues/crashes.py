@@ -13,7 +13,7 @@ from enum import Enum
 from operator import attrgetter
 
 from consensus_lab.kernel import Address, Append, Decide, Force
-from consensus_lab.kernel.freezing import looks_same
+from consensus_lab.kernel.state.freezing import looks_same
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects
 from consensus_lab.narrator.events import sends

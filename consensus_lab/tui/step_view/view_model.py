@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Process
 from consensus_lab.kernel.display import Listing, Outline
-from consensus_lab.kernel.freezing import looks_same
+from consensus_lab.kernel.state.freezing import looks_same
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.labels import key_values
 from consensus_lab.sim import (

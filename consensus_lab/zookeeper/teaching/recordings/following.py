@@ -13,7 +13,7 @@ from tempfile import gettempdir, mkdtemp
 from consensus_lab.kernel import Address, View, message
 from consensus_lab.kernel.display import brief
 from consensus_lab.kernel.notation import forget_texts
-from consensus_lab.kernel.state import forget_known_values
+from consensus_lab.kernel.state.layout import forget_known_values
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr

@@ -15,8 +15,8 @@ from itertools import islice
 from typing import Any
 
 from consensus_lab.kernel import Address, Context, Decision, Disconnected
-from consensus_lab.kernel.copying import COPIERS
 from consensus_lab.kernel.display import Awaited
+from consensus_lab.kernel.state.copying import COPIERS
 from consensus_lab.kernel.trace import SECOND
 from consensus_lab.protocols.reading import running
 from consensus_lab.protocols.zab import messages as m

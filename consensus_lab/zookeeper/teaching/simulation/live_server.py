@@ -15,8 +15,8 @@ from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 
 from consensus_lab.kernel import Address
-from consensus_lab.kernel.freezing import StateFreezer
-from consensus_lab.kernel.state import Unfreezable, slots_of
+from consensus_lab.kernel.state.freezing import StateFreezer
+from consensus_lab.kernel.state.layout import Unfreezable, slots_of
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import Connection
 from consensus_lab.zookeeper.core.data_node import DataNode

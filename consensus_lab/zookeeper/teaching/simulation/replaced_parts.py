@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import Any
 
-from consensus_lab.kernel.state import attributes_of, slots_of
+from consensus_lab.kernel.state.layout import attributes_of, slots_of
 from consensus_lab.zookeeper.own_parts import OwnParts, server_parts
 
 __all__ = ["added_fields", "classes_in", "replace_parts", "server_parts", "usual_fields"]

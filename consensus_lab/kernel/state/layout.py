@@ -1,8 +1,8 @@
 """What the state of a node is: everything that can be reached from the attributes of its process.
 
 Every value consists of *items*, such as the elements of a list, and of *attributes*, which it keeps in its `__dict__`
-or in slots. `layout_of` says how to read both for any class. Copying (`kernel.copying`) and comparing
-(`kernel.freezing`) are built on it, and every cache asks `is_immutable` before it remembers a value. None of them
+or in slots. `layout_of` says how to read both for any class. Copying (`kernel.state.copying`) and comparing
+(`kernel.state.freezing`) are built on it, and every cache asks `is_immutable` before it remembers a value. None of them
 relies on the `__eq__`, `__hash__` or `__deepcopy__` of a user's class, or on the fields that the class declares.
 
 The library's own classes get some shortcuts, because our tests hold them to stricter rules: they never change a field
@@ -40,7 +40,7 @@ from types import (
 )
 from typing import Any, Generic, NamedTuple
 
-from consensus_lab.kernel.cached_calls import calls_in, empty_like, fill_cache
+from consensus_lab.kernel.state.cached_calls import calls_in, empty_like, fill_cache
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 

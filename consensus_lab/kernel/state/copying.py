@@ -1,4 +1,4 @@
-"""Copies the state of a node, as `kernel.state` defines it.
+"""Copies the state of a node, as `kernel.state.layout` defines it.
 
 Each simulated step runs on a copy of its process, so this is written for speed. Unlike `copy.deepcopy`, it copies only
 what can change. Immutable values, such as messages and records, are shared by the copy and the original. An object
@@ -11,9 +11,8 @@ from collections.abc import Callable
 from types import FunctionType
 from typing import Any
 
-from consensus_lab.kernel.freezing import unchanged_form
-from consensus_lab.kernel.sharing import note_global_objects, shared_objects
-from consensus_lab.kernel.state import (
+from consensus_lab.kernel.state.freezing import unchanged_form
+from consensus_lab.kernel.state.layout import (
     ATOMS,
     UnsupportedState,
     found_in,
@@ -22,6 +21,7 @@ from consensus_lab.kernel.state import (
     known_immutable,
     layout_of,
 )
+from consensus_lab.kernel.state.sharing import note_global_objects, shared_objects
 
 Copies = dict[int, Any]
 """The copies that have been made so far, by the id of their original."""

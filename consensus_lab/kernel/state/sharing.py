@@ -2,7 +2,7 @@
 
 A rule may store a global object in a field, and later test ``self.role is LEADER``. A cast may give one list of peers
 to all of its nodes. A copy of a process keeps referring to such an object, as it would in plain Python. That is sound
-only while the object stays as it is, so `kernel.freezing` refuses one that has changed.
+only while the object stays as it is, so `kernel.state.freezing` refuses one that has changed.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from consensus_lab.kernel.introspection import names_in
-from consensus_lab.kernel.state import PACKAGE_PREFIX, is_immutable, is_users_class, objects_in
+from consensus_lab.kernel.state.layout import PACKAGE_PREFIX, is_immutable, is_users_class, objects_in
 
 
 @dataclass

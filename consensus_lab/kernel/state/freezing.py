@@ -19,8 +19,7 @@ from enum import Enum
 from functools import cache
 from typing import Any
 
-from consensus_lab.kernel.sharing import SharedObject, shared_objects
-from consensus_lab.kernel.state import (
+from consensus_lab.kernel.state.layout import (
     ATOMS,
     FIELD,
     PLAIN,
@@ -32,6 +31,7 @@ from consensus_lab.kernel.state import (
     is_immutable,
     layout_of,
 )
+from consensus_lab.kernel.state.sharing import SharedObject, shared_objects
 from consensus_lab.language.sentences import tr
 
 MUTABLE = frozenset({list, set, dict, bytearray})
