@@ -12,8 +12,6 @@ If the course later adds a protocol or a lesson with a name that an installed pa
 But the names that the course had in release 0.4.0 are reserved. `plugins/descriptor.py` lists them.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import sys
 from collections.abc import Mapping

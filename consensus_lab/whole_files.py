@@ -1,7 +1,5 @@
 """Writes a file so that a failure never leaves half of it."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Runs a test in a network namespace, where it may listen on every address without opening a port to any network."""
 
-from __future__ import annotations
-
 import functools
 import os
 import shutil

@@ -1,7 +1,5 @@
 """How a test waits for another thread or process: until it has happened, on however slow a machine."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Ports on loopback for a test's servers. They are reserved by `net.ports`, as those of the product's own are."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

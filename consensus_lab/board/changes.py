@@ -6,8 +6,6 @@ show that a log was truncated, or that ZooKeeper's watches have fired. A *chip* 
 Some events leave no trace on a board, such as a restart or a timeout. `with_events` writes those beside their node.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

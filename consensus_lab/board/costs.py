@@ -1,7 +1,5 @@
 """The table of costs. Each variant of a protocol is played, and its trace is checked against the textbook's formula."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from fractions import Fraction
 from functools import partial

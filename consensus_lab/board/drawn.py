@@ -14,8 +14,6 @@ the round on in which one of these things happens:
   doubt"). Such a state already tells the class how the node has voted.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from weakref import WeakKeyDictionary

@@ -4,8 +4,6 @@ Such a node sends and receives all messages between its servers and the outside.
 The protocol's cells say what the single servers know, and we add beside the group whether it has a majority.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from itertools import permutations, product

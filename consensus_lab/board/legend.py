@@ -3,8 +3,6 @@
 The legends of both renderers and the screen's help all come from here.
 """
 
-from __future__ import annotations
-
 # The start page imports this module, but draws no board.
 __lazy_modules__ = [
     "consensus_lab.kernel.display",

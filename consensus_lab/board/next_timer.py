@@ -1,7 +1,5 @@
 """The sentence about the timer that runs out next on a branch."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel.display import message_text
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.rounds import duration

@@ -1,7 +1,5 @@
 """Compares texts by their words, in English or Chinese, to find out whether one only repeats another."""
 
-from __future__ import annotations
-
 import re
 
 TERM = re.compile(r"[a-z0-9.]*[0-9]|[a-z]+|[⺀-鿿]")

@@ -4,8 +4,6 @@ A majority is not always the quorum, so we ask the quorum systems that the proce
 weights, observers, flexible quorums and changes of membership. Only running nodes count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import chain
 

@@ -1,7 +1,5 @@
 """All rounds of a run as text, for ``run --rounds``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

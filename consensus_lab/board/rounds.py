@@ -25,8 +25,6 @@ can reach.
 A viewer may leave the story's script and take other steps. On such a branch, `branch_rounds` makes the rounds instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import NamedTuple
 

@@ -7,8 +7,6 @@ there for tests/protocols/test_cards.py.
 A variant of the protocol may have a card for the rules that it changes, such as `card-quorum.txt`.
 """
 
-from __future__ import annotations
-
 import re
 import textwrap
 from html import escape

@@ -1,7 +1,5 @@
 """Finds the folds with which a saved branch opens with the rounds that it had."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.deck import Deck

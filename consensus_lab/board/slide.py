@@ -1,7 +1,5 @@
 """All that one click shows. The renderers draw a `Slide`, and read nothing else."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property

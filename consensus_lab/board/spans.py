@@ -1,7 +1,5 @@
 """Styled text and the places that a click means. A page without a picture needs these, but no renderer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

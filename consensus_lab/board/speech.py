@@ -4,8 +4,6 @@ A class of messages may have the methods `token` and `speech` (see `presentation
 error in one of them stops nothing: the message is then shown like one whose class has neither.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

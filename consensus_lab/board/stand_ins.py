@@ -4,8 +4,6 @@ The protocol's own functions cannot read those others, which are stand-ins witho
 in which each stand-in is a process that has just been made, and we keep only what they draw for the one real node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """What a story adds to its steps, and how much of that still holds when a run leaves the story's script."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 

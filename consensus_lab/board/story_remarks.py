@@ -4,8 +4,6 @@ A class takes whatever follows a fault for its consequence. So a caption says wh
 also when one that the story has will not come.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

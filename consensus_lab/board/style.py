@@ -11,8 +11,6 @@ They stand beside ``cast`` in a protocol's file, or in its package's module ``te
 draw, so an error in a call of one stops nothing: the general picture or sentence is shown instead.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import sys

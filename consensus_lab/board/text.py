@@ -1,7 +1,5 @@
 """Measures and wraps text in the cells of a terminal, where a Chinese character takes two."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from consensus_lab.language.line_breaks import columns, lines

@@ -4,8 +4,6 @@ A *topic* is an idea that a reader must know to understand some part of a board,
 topics with its lines ``show``. The renderers know nothing of this, and draw all that they get.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace

@@ -3,8 +3,6 @@
 A subject's descriptor names the tour's story under the key `tour`. The home page and the terminal show the same stops.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """What the descriptors and the header of its story say about the opening tour. `tour.py` plays it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.language.bad_input import BadInput

@@ -1,7 +1,5 @@
 """Says how the protocol of a run differs from the real one, so that nobody blames the real one for a failure."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.language.sentences import in_english, tr, translated
 from consensus_lab.plugins.descriptor import Protocol, descriptor_of

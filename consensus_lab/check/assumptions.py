@@ -6,8 +6,6 @@ assumption is needed, and need not be a bug. A cast states its assumptions by `w
 every protocol relies on its disks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import NamedTuple

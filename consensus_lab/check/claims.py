@@ -4,8 +4,6 @@ A search looks for a state that *settles* its claim. For `Always` and `Quiescent
 `Sometimes`, it is the proof.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import ClassVar

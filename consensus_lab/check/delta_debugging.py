@@ -5,8 +5,6 @@ decides what it means to leave something out. `fuzz.shortening` uses this for th
 `linearizability.minimise` for the operations of a history.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 
 

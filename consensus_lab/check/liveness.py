@@ -7,8 +7,6 @@ A cycle stands for an endless run. Before it is reported, it is repeated three t
 the `World` does not show the same.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from functools import cache

@@ -8,8 +8,6 @@ The time, the number of steps and serial numbers do not matter. The search ends 
 budget: timers that are set again, crashes, and losses.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A replay builds the cast again from the user's file. So this is for commands, wh
 not for a search that the file itself has started.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.check.story import Story

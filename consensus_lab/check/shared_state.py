@@ -14,8 +14,6 @@ A search is stricter, because it is to prove something: after any change it judg
 The objects are the student's, so they can be of any type.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections import deque

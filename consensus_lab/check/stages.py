@@ -6,8 +6,6 @@ bound, and each stage has its own bound. So the states in which one stage ends a
 whole run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple

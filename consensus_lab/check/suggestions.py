@@ -3,8 +3,6 @@
 The searches come from the table `check` of a descriptor. Each is written as the options that a user would type.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple

@@ -15,8 +15,6 @@ The symmetry is checked, not assumed:
 A run that refutes a claim is told from the first step on, with its original names. It is one of the shortest.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace

@@ -8,8 +8,6 @@ There are four results:
 - not judged, because an invariant reads something that this search cannot track, or could not have failed in it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from typing import NamedTuple

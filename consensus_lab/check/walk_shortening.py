@@ -5,8 +5,6 @@ would be a fault of its own, and without a delivery, a "late" timer would overta
 only if the search could have taken each of its steps.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import replace

@@ -4,8 +4,6 @@ A breadth-first search that ends at a limit has seen only short runs. A walk fol
 finds a violation that lies deeper. Walks that find nothing prove nothing, and leave the verdict inconclusive.
 """
 
-from __future__ import annotations
-
 import gc
 from dataclasses import replace
 

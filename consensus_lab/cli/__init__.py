@@ -17,8 +17,6 @@ This module also has what every command needs: the decorators that declare it, t
 functions that adapt its output to the terminal's encoding and width.
 """
 
-from __future__ import annotations
-
 import atexit
 import codecs
 import errno

@@ -1,7 +1,5 @@
 """The types of arguments, and the options, that several commands share."""
 
-from __future__ import annotations
-
 import codecs
 import math
 from collections.abc import Callable, Sequence

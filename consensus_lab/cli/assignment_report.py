@@ -1,7 +1,5 @@
 """Grades an assignment for `grade` and `learn pack`, and prints its points by unit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """``consensus-lab contrast``: run the same faults on every protocol and compare them in a table."""
 
-from __future__ import annotations
-
 import click
 
 from consensus_lab.cli import command_with_examples, exit_on, fail

@@ -4,8 +4,6 @@ The lines of the student's code explain most, so nearly everything else gives wa
 and never stand without what it takes to read them right: the caveat on a guess, or a write that came between them.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from itertools import chain

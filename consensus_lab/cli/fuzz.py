@@ -4,8 +4,6 @@ A campaign is a series of runs, one for each random seed. A schedule is a named 
 example, the schedule "aimed" crashes or cuts off a server just after it has written or answered.
 """
 
-from __future__ import annotations
-
 import sys
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """``consensus-lab grade``: grade exercises, and explain what is wrong."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any, NoReturn

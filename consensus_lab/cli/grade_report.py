@@ -5,8 +5,6 @@ exercises are called stages. An extra stage is optional. An exercise is absent i
 earlier release that did not have it.
 """
 
-from __future__ import annotations
-
 # Only some reports need these.
 __lazy_modules__ = [
     "consensus_lab.check.lint.processes",

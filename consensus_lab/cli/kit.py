@@ -1,7 +1,5 @@
 """``consensus-lab kit``: autograders for Gradescope and GitHub, and a package without solutions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Sequence
 from pathlib import Path

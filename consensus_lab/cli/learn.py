@@ -1,7 +1,5 @@
 """``consensus-lab learn``: work through a lesson, with hints and solutions."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

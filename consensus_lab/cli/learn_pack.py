@@ -1,7 +1,5 @@
 """What ``consensus-lab learn pack`` does: it chooses the files, packs them, and says what the pack is worth."""
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -1,7 +1,5 @@
 """Asks the questions of a prediction in ``consensus-lab learn``, and plays each story up to its question."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -1,7 +1,5 @@
 """Shows a project's handout in ``consensus-lab learn``, page by page: one stage's section, or the whole text."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

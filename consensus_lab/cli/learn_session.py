@@ -4,8 +4,6 @@
 session react. An exercise that asks for predictions is shown as a `PredictionQuiz`, which is answered by keys.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

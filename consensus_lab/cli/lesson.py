@@ -1,7 +1,5 @@
 """``consensus-lab lesson``: for authors of lessons."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator, Mapping

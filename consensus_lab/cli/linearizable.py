@@ -1,7 +1,5 @@
 """``consensus-lab linearizable``: check a history of client calls, and show the part that has no valid order."""
 
-from __future__ import annotations
-
 import sys
 import time
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """``consensus-lab lint``: find what makes a class impossible to check and replay, and say how to fix it."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterable, Iterator

@@ -1,7 +1,5 @@
 """``consensus-lab new``: write the first files of a new protocol, lesson, project or lecture."""
 
-from __future__ import annotations
-
 import keyword
 import os
 import re

@@ -1,7 +1,5 @@
 """Chooses the one failure that plain pytest shows, and says what to do next, with the words of `grade`."""
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterable

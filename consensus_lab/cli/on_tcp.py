@@ -4,8 +4,6 @@ The requests of the scenario are submitted; the order of its other lines is not 
 checked on the decisions and journals. An invariant that needs more than that is reported as not judged.
 """
 
-from __future__ import annotations
-
 import click
 
 from consensus_lab.cli import exit_on, fail

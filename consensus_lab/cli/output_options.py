@@ -11,8 +11,6 @@ The second rule protects files that the command knows nothing about. If the repo
 Give an option the type `OutputFile`, and the class `cli.Command` applies these rules.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import unicodedata

@@ -4,8 +4,6 @@
 that the user already has.
 """
 
-from __future__ import annotations
-
 import click
 
 

@@ -1,7 +1,5 @@
 """``consensus-lab play``: the board and the step view, in this terminal or in a browser."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Mapping, Sequence

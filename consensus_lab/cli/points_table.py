@@ -1,7 +1,5 @@
 """The table of points with which plain pytest ends. It names exercises and adds up their points as `grade` does."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from consensus_lab.cli.grade_report import exercise_label, number_of

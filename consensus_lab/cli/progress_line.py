@@ -1,7 +1,5 @@
 """The line on standard error that shows how far a long command is."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import AbstractContextManager

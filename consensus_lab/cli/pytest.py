@@ -1,7 +1,5 @@
 """``consensus-lab pytest``: the pytest that was installed with this package."""
 
-from __future__ import annotations
-
 from consensus_lab.cli import command_with_examples, replace_process
 from consensus_lab.cli.passing_on import PassingOn
 from consensus_lab.installation import python_command

@@ -6,8 +6,6 @@ pytest still gets the whole message of every failure, so its reports and an edit
 keep the lessons' tests out of its two lists in the terminal, unless the user has asked for those.
 """
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -1,7 +1,5 @@
 """``consensus-lab python``: the Python in which this package is installed."""
 
-from __future__ import annotations
-
 import sys
 
 from consensus_lab.cli import command_with_examples, replace_process

@@ -1,7 +1,5 @@
 """``consensus-lab replay``: repeat a recorded trace with the code as it is now."""
 
-from __future__ import annotations
-
 import re
 import sys
 from contextlib import suppress

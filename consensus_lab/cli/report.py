@@ -1,7 +1,5 @@
 """Prints a run on a terminal: narration, steps and the result."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import textwrap

@@ -1,7 +1,5 @@
 """``consensus-lab run``: run a scenario without the screen."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

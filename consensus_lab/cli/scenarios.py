@@ -1,7 +1,5 @@
 """``consensus-lab scenarios``: list the scenarios, each with its name and title."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

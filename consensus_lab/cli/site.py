@@ -1,7 +1,5 @@
 """``consensus-lab site``: the course in a browser, served from this machine."""
 
-from __future__ import annotations
-
 import threading
 import webbrowser
 from contextlib import closing, suppress

@@ -3,8 +3,6 @@
 They are read here without `plugins.descriptor`, which imports the kernel. That would slow down `--help`.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ an object that already exists. Ordinary Python can change its meaning there, so 
 all ask this module for the remedy. `course.steps.exercise_code` decides which rules are written.
 """
 
-from __future__ import annotations
-
 import dis
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import Field

@@ -5,8 +5,6 @@ as an automatic hint: it says what the student's rule did in that step, and what
 not be a mistake. Only the checks of an exercise decide whether the exercise passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextvars import ContextVar
 from dataclasses import dataclass, replace

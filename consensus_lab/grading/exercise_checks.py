@@ -7,8 +7,6 @@ no protocol and no test framework.
 Many functions here set ``__tracebackhide__``, which tells pytest to leave them out of the traceback of a failed test.
 """
 
-from __future__ import annotations
-
 # Plain pytest's own process only collects the tests, and plays no run.
 __lazy_modules__ = [
     "consensus_lab.check.fuzz.shortening",

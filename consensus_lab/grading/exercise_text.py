@@ -3,8 +3,6 @@
 The other modules of the grader use `parse` from here too, because it is safe to call from several threads.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 import io

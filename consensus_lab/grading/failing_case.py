@@ -4,8 +4,6 @@ The case is replayed in this process, where a terminal or an editor's debugger c
 case needs pytest, which is slow to start. So pytest and the judges are imported where they are used.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import os

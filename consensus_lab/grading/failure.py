@@ -3,8 +3,6 @@
 The process of the tests sends a `Failure` to the grader as JSON. Its texts are in the student's language.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from pathlib import Path

@@ -4,8 +4,6 @@ The first line of a message is the plain reason. It is followed by the rule and 
 printed, the first difference from the library, and the command that opens the screen at that difference.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import traceback

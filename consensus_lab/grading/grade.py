@@ -7,8 +7,6 @@ Hidden tests run last, in a process of their own. A submission can put whatever 
 the process whose messages a student reads must never have held them. `grading.credit` has the other precautions.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import math
 import re

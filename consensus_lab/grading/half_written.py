@@ -7,8 +7,6 @@ Most such mistakes show in the text (see `exercise_text.set_aside_broken`). Any 
 which is then repeated without that statement.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Sequence

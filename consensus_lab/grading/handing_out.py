@@ -1,7 +1,5 @@
 """Says what students get from a lesson's folder, wherever that could surprise the teacher who hands it out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 

@@ -6,8 +6,6 @@ claims more than was tested. A subject whose judges count other things supplies 
 that its descriptor names under the key `judged`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

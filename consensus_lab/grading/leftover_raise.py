@@ -3,8 +3,6 @@
 Such a rule fails just as a blank one does. We cannot know whether it is finished, so the sentence fits either way.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection
 from pathlib import Path

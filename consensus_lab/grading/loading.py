@@ -3,8 +3,6 @@
 `grading.half_written` states the rule, and applies it for the grader, whose own process runs no code of a student's.
 """
 
-from __future__ import annotations
-
 import os
 import traceback
 from pathlib import Path

@@ -7,8 +7,6 @@ is a teacher who has added or removed an exercise along with its tests. The orig
 file is the template.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import os

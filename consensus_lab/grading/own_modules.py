@@ -1,7 +1,5 @@
 """Finds the modules that a student's code imports from its own folder. The code may be half-written."""
 
-from __future__ import annotations
-
 import os
 import site
 import sys

@@ -4,8 +4,6 @@ The code is not run. A path that begins with something unknown, such as ``Path(_
 the code's own folder. A path with an unknown part in any other place is not found.
 """
 
-from __future__ import annotations
-
 import ast
 import posixpath
 from collections import defaultdict

@@ -4,8 +4,6 @@ The right answer is not written down anywhere: the test plays the story to its e
 shown nothing of that end, because the student will try again.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable
 from dataclasses import dataclass, replace

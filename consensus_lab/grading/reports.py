@@ -3,8 +3,6 @@
 `own` is our JSON format, which has everything. The other formats are for Gradescope and build servers (JUnit XML).
 """
 
-from __future__ import annotations
-
 import json
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping

@@ -1,7 +1,5 @@
 """Splits a student's schedule into its choices, and finds the line of the student's file on which each one stands."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from pathlib import Path

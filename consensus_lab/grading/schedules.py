@@ -4,8 +4,6 @@ The right answer is never typed by hand: the test searches all schedules for a s
 too, and earns fewer points.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 The commands ``replay`` and ``grade --again`` both use this module.
 """
 
-from __future__ import annotations
-
 import json
 from contextlib import suppress
 from dataclasses import replace

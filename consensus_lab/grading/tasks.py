@@ -1,9 +1,7 @@
 """Finds in a lesson's handout the task of one exercise, and the calls that its code can use. Both are Markdown."""
 
-from __future__ import annotations
-
 # The start page imports this module, and needs no kernel.
-__lazy_modules__ = ["consensus_lab.kernel"]
+__lazy_modules__ = ["consensus_lab.kernel", "consensus_lab.kernel.introspection"]
 
 import inspect
 import re
@@ -13,6 +11,7 @@ from typing import Any, NamedTuple
 from consensus_lab.grading import is_of_grader
 from consensus_lab.grading.lessons import Exercise, Lesson, find_lesson
 from consensus_lab.kernel import Process
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.language.sentences import tr
 
 EXPLAINS_CONTEXT = "01_two_phase_commit"
@@ -118,7 +117,7 @@ def available_calls(lesson: Lesson, exercise: Exercise, handout: str) -> str:
     unlisted_forms = []  # constructor calls, such as `Vote(term)`, that no table mentions
     for value in namespace.values():
         if isinstance(value, type) and _is_value(value):
-            fields = ", ".join(inspect.signature(value).parameters)
+            fields = ", ".join(signature_of(value).parameters)
             form = f"`{value.__name__}({fields})`"
             is_needed = has_messages or value.__name__ in mentions
             if is_needed and form not in all_tables:
@@ -151,13 +150,13 @@ def _extends_recipe(exercise_class: type) -> bool:
 def _signatures(exercise_class: type) -> str:
     """Return the signatures of the methods that the student writes in this class, as one text."""
     methods = filter(inspect.isfunction, vars(exercise_class).values())
-    return " ".join(str(inspect.signature(method)) for method in methods)
+    return " ".join(str(signature_of(method)) for method in methods)
 
 
 def _uses_context(exercise_class: type) -> bool:
     """Return whether any method that the student writes in this class has a parameter `ctx`."""
     methods = [member for member in vars(exercise_class).values() if inspect.isfunction(member)]
-    return any("ctx" in inspect.signature(method).parameters for method in methods)
+    return any("ctx" in signature_of(method).parameters for method in methods)
 
 
 def _tables_of_calls(handout: str) -> list[str]:

@@ -3,8 +3,6 @@
 A student's text is never lost: a file is copied to .consensus-lab/backups before it is overwritten.
 """
 
-from __future__ import annotations
-
 import ast
 import codecs
 import hashlib

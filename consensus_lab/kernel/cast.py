@@ -3,8 +3,6 @@
 A protocol makes a cast, and the simulator, the checker or a cluster of real processes runs it.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 import sys

@@ -7,8 +7,6 @@ The client announces when an operation begins and when it ends. These decisions 
 every invariant can read them.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from functools import cache

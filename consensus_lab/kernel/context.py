@@ -7,8 +7,6 @@ the effects from here, and passes the messages on to one of the bus's carriers.
 The "laws" that are cited by number below are those that every run obeys. ARCHITECTURE.md lists them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -3,8 +3,6 @@
 `scenarios.costs` measures it in a run, and a protocol's own `cast.py` gives it as a formula.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.language.sentences import counted, tr

@@ -3,8 +3,6 @@
 It is the same in the simulator, in the checker and on a real host.
 """
 
-from __future__ import annotations
-
 import dis
 import inspect
 import traceback
@@ -155,9 +153,8 @@ def _hint_at_return_types(process: Process, frame: FrameSummary | None) -> str:
     annotations = {method.__qualname__: signature_of(method).return_annotation for method in methods}
     questions = []
     for method_name, annotation in annotations.items():
-        if annotation not in (None, "None", inspect.Signature.empty):
-            type_name = getattr(annotation, "__name__", annotation)  # an annotation may also be text
-            questions.append(f"what {method_name} returns of type {type_name}")
+        if annotation not in ("None", inspect.Signature.empty):
+            questions.append(f"what {method_name} returns of type {annotation}")
     if not questions:
         return ""
     return f"; is {' and '.join(questions)}?"

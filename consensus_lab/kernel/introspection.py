@@ -1,7 +1,5 @@
 """Reads the names and the signature of a function, in a way that holds on every version of Python."""
 
-from __future__ import annotations
-
 import inspect
 from annotationlib import Format
 from collections.abc import Callable
@@ -42,11 +40,8 @@ def names_are_listed() -> bool:
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    """Like `inspect.signature`, but it also works if an annotation names something that does not exist.
+    """Like `inspect.signature`, but it never evaluates an annotation, and returns each as text.
 
-    All annotations of such a function are returned as text.
+    An annotation may name something that is imported only for the type checker, and in a user's file anything at all.
     """
-    try:
-        return inspect.signature(function)
-    except NameError:
-        return inspect.signature(function, annotation_format=Format.STRING)
+    return inspect.signature(function, annotation_format=Format.STRING)

@@ -4,8 +4,6 @@ A message is a frozen dataclass with slots. It cannot change after it is sent, a
 are of the same class. (With a NamedTuple, ``Yes("t") == No("t")`` would be true.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import MISSING, dataclass, fields, is_dataclass
 from functools import wraps

@@ -4,8 +4,6 @@ In general, only trying every group of voters can tell, and their number doubles
 of `quorum` are counted by their structure.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from math import comb
 

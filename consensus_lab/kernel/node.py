@@ -11,8 +11,6 @@ A node connects its process to the message bus, but performs no input or output.
 or TCP) gives it each arriving message through `handle`, and performs the effects that it returns.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

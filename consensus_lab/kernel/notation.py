@@ -4,8 +4,6 @@ Traces, scenarios, the screen and error messages use this notation. Sets and map
 same text on every machine. Reading needs a vocabulary: the classes by name.
 """
 
-from __future__ import annotations
-
 import ast
 import keyword
 import math

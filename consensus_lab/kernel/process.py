@@ -10,8 +10,6 @@ value from the cast. Rules may change any attribute, and `kernel.state.layout` s
 process runs in the simulator, in the checker and on a real machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import MISSING, dataclass, fields
 from functools import cache

@@ -4,8 +4,6 @@ Python's message stays in front of ours, because that is what a student can sear
 would mislead: see `error_text`. An error that is not known here gets no words, because a guess may be wrong.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import sys

@@ -4,8 +4,6 @@ Majority and weighted voting (Gifford, 1979; Garcia-Molina and Barbara, 1985), g
 hierarchies (Kumar, 1991) and flexible pairs (Howard, Malkhi and Spiegelman, 2016).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Protocol

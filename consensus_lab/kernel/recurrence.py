@@ -5,8 +5,6 @@ So a run in which ballots grow forever can return to the same situation. A proto
 kind, and `check.liveness` uses that to find runs that never end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass, replace
 from typing import Any

@@ -7,8 +7,6 @@ waits. That is enough to demand progress of any protocol, and to tell a failing 
 store. A subclass of `Service` describes any other kind, such as a replicated log or atomic commit.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 

@@ -5,8 +5,6 @@ returns lines, and `sim.pickers.Replay` looks for the choice whose text fits bes
 is enough, and a field that a line lacks means its default.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 The copies are in the user's cache folder, because an installation may be read-only. They can be deleted at any time.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import zlib

@@ -4,8 +4,6 @@ and the file LANGUAGE.po in the folder of each protocol.
 The user says it with `--lang`, which sets CONSENSUS_LAB_LANG for the processes that are started, or by the locale.
 """
 
-from __future__ import annotations
-
 import locale
 import os
 from collections.abc import Iterator

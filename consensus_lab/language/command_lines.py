@@ -6,8 +6,6 @@ cmd.exe expands `%name%`. Neither does so if a quote follows the sign, so such a
 `a$"(date).py"`. If no form suits both shells, the word gets PowerShell's single quotes.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 import sys

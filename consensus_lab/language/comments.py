@@ -1,7 +1,5 @@
 """Python code with its comments and docstrings in the reader's language. The code itself stays as it is."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -3,8 +3,6 @@
 We never guess an encoding. Most files are valid in several old ones, and a wrong guess garbles names without an error.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

@@ -4,8 +4,6 @@ Titles, names of files and of students, exceptions and what a rule prints are al
 written. They are cleaned where output leaves the program, so no other code has to remember it.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Callable

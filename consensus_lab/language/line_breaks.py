@@ -1,7 +1,5 @@
 """Breaks text into lines by the columns that it takes. A Chinese character takes two, and a line may end after it."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from itertools import pairwise

@@ -4,8 +4,6 @@
 is finished already and comes from a file or a lower layer, such as narration in a trace.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager

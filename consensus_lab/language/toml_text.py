@@ -1,7 +1,5 @@
 """Parses the TOML of descriptors, lessons and turns, so that every mistake in it is a ValueError with a reason."""
 
-from __future__ import annotations
-
 import tomllib
 from collections.abc import Mapping
 from functools import lru_cache

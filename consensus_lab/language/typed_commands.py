@@ -4,8 +4,6 @@ That is the case after `make lab`, which activates nothing. Sentences, translati
 name. It is replaced with the program's path only where a text is shown, so no file, report or built site gets a path.
 """
 
-from __future__ import annotations
-
 import filecmp
 import os
 import re

@@ -5,8 +5,6 @@ other signs instead, and people add blanks, tabs and comments. This module resto
 text in quotation marks, titles or narration.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """The stills of archived stories select events by the words on the board, and some of these words have changed."""
 
-from __future__ import annotations
-
 _SNAPSHOT = ('"n3 log: snap"', '"n3 log: snapshot"')
 _MEMBERS = ('facts = "members"', 'facts = "members follower-members"')
 

@@ -4,8 +4,6 @@ Up to release 0.12.0, a Python file that was not in UTF-8 was decoded in one of 
 if any of these readings gives its checksum. They are never graded or shown.
 """
 
-from __future__ import annotations
-
 from functools import partial
 
 from consensus_lab.user_code.user_files import line_with_stray_byte, python_text

@@ -4,8 +4,6 @@ Up to 0.4.0 its participants locked at PreCommit, and since then they lock at th
 release before 0.6.0, so we have to guess which lock a file means.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from pathlib import Path

@@ -3,8 +3,6 @@
 An anchor is made from a slide's number and heading, so it changes when either of them does.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 TABLE = Path(__file__).with_suffix(".txt")

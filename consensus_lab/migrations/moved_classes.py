@@ -3,8 +3,6 @@
 The old path serves only as a hint. So a class can move anywhere within its subject without a row in any table.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib import import_module

@@ -3,8 +3,6 @@
 The file itself is never changed, so its checksums hold. Every line keeps its number.
 """
 
-from __future__ import annotations
-
 import re
 
 PACKAGE = "consensus_lab"

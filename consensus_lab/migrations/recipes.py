@@ -4,8 +4,6 @@ A trace names its recipe, and a replay runs that recipe again. A mended recipe m
 trace no longer fits it. `scenarios/replay.py` takes the class of this module in that case.
 """
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.recipes import barriers, queues
 from consensus_lab.zookeeper.recipes.barriers import READY

@@ -1,7 +1,5 @@
 """Finds the rejected writes in recordings up to release 0.6.0, which kept a write's error only in its sentence."""
 
-from __future__ import annotations
-
 import re
 
 REJECTION = re.compile(

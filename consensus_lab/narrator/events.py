@@ -4,8 +4,6 @@ A description is a `Fact`, which is a template with its values. Equal facts abou
 sentence, such as "p1 and p2 crash." So ``{who:crashes|crash}`` gives a verb for one node and for several.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 

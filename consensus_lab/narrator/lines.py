@@ -1,7 +1,5 @@
 """The numbered lines of a report, and which of them stay if there is no room for all."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from enum import IntEnum
 from itertools import groupby

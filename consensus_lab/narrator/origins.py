@@ -4,8 +4,6 @@ Steps are known by their numbers, from 1. To *deliver* an entry is to hand it to
 module only states facts about a run, and `suspects` does the guessing.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import cached_property

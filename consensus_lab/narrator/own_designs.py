@@ -1,7 +1,5 @@
 """Words for a protocol that a learner has designed. Nobody has worded its messages, so their fields speak for them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import fields, is_dataclass
 from enum import Enum

@@ -6,8 +6,6 @@ A round is either part of a story, which has narration of its own, or on a *bran
 Nobody has written narration for a branch, so its captions explain more.
 """
 
-from __future__ import annotations
-
 import math
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence

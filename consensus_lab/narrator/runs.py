@@ -7,8 +7,6 @@ A failing run is usually shortened before it is told. That removes most steps th
 never to deliver the message. So some lines belong to no step, and say that a message has reached nobody.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import replace

@@ -7,8 +7,6 @@ step itself says that a report needs it. We find it by following the values back
 Steps are known by their numbers, from 1.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Mapping, Set
 from itertools import islice

@@ -1,7 +1,5 @@
 """A step as a sentence: what happened, what the node did, and what must wait for its disk."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
 from typing import Any

@@ -8,8 +8,6 @@ A *goal* is a property that must come true in the end, such as "every node decid
 restart, the end of a pause, or the healing of a link.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress

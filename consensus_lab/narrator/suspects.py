@@ -7,8 +7,6 @@ is the bug is a guess, and a report must say so. Some reasons are seldom right a
 where the harm appears. A report tells those as *symptoms*, and marks no step. The clues are in the package `clues`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from consensus_lab.kernel import Address, Violation

@@ -4,8 +4,6 @@ A trace writes ``PROPOSAL(Txn(zxid=Zxid(1, 1), session=1, cxid=1, body=Total(1))
 reader gets ``PROPOSAL(1.1)``: the parts of our own messages are written as on the board.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import is_dataclass

@@ -14,8 +14,6 @@ writer and reader function, whose source is generated from the names of its fiel
 ``__init__``. The values are a protocol's own objects, so their type is `Any`.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from binascii import a2b_base64, b2a_base64

@@ -1,7 +1,5 @@
 """The errors of the real network and the journals."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 

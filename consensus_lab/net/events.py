@@ -1,7 +1,5 @@
 """The events that a host reports about its node, in order. The processes of the protocol do not see them."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, get_args
 

@@ -5,8 +5,6 @@ stores the content, so a peer cannot make it hold more than one frame. A message
 described in `long_messages`.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ Every message passes through this module, so it is written for speed. Messages, 
 own objects, so their type is `Any`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 from collections.abc import Callable, Iterable, Sequence

@@ -15,8 +15,6 @@ Each journal belongs to one process. After a failed fsync there is no second try
 dropped the pages, and would then report success (Rebello et al., 2020).
 """
 
-from __future__ import annotations
-
 import os
 import struct
 import zlib

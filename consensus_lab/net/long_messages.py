@@ -10,8 +10,6 @@ Nothing else is sent between these frames, so a long message keeps its place in 
 delivers it when the last part has arrived, and forgets it if the connection is lost before that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -10,8 +10,6 @@ systems do not, so there the holder is the UDP port of the same number. That wou
 TCP port to an outgoing connection, which is why ports are taken from below the range that it uses for those.
 """
 
-from __future__ import annotations
-
 import errno
 import random
 import socket

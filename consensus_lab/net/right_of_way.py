@@ -7,8 +7,6 @@ seconds. So the screen *claims* the right of way, and a thread with long work ca
 The state belongs to the module, because the interpreter lock belongs to the process.
 """
 
-from __future__ import annotations
-
 from threading import Event, get_ident
 
 LONGEST_WAIT = 0.25

@@ -11,8 +11,6 @@ frame is sent in parts, as fast as the peer reads them, and later messages wait 
 - A `Caller` is a simple client that submits requests.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

@@ -5,8 +5,6 @@ this package or to another installed one, or as a file of the user's with a func
 story, is a scripted run. It is a file in the protocol's folder `teaching/stories/`.
 """
 
-from __future__ import annotations
-
 # Listing the stories needs no kernel.
 __lazy_modules__ = [
     "consensus_lab.kernel",

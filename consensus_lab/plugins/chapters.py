@@ -1,7 +1,5 @@
 """The chapters of the course, the stories of each, and the words by which a teacher looks for them."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Mapping

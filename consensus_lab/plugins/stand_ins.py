@@ -5,8 +5,6 @@ other. So every cast takes two more parameters: ``alone=a1`` names the node, and
 with.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any, ClassVar

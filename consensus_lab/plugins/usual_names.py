@@ -1,7 +1,5 @@
 """Reads a protocol's name as people type it: in any case, or as the abbreviation that its descriptor lists."""
 
-from __future__ import annotations
-
 import os
 import re
 

@@ -6,8 +6,6 @@ A picture is plain data, which the process of the tests sends to the grader as J
 each renderer in `consensus_lab.board` has a module ``comparison`` that draws it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import groupby
 from typing import Any, Literal, NamedTuple, get_args

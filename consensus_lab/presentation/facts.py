@@ -5,8 +5,6 @@ report red". So a protocol describes one step at a time, and the function `told`
 in one sentence only if it was given that very fact for every combination of them.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable

@@ -3,8 +3,6 @@
 The screen, a lecture and the site show a request through these interfaces, so they need to know nothing of the servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from typing import NamedTuple, Protocol
 

@@ -5,8 +5,6 @@ record. That field may belong to a helper object, as in ``self.log.entries``. To
 student's own `restore` rebuild the process from its journal, and read the same field.
 """
 
-from __future__ import annotations
-
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import fields, is_dataclass

@@ -4,8 +4,6 @@ Not everything that happened before a step on the same node has caused it. So a 
 process that notes which fields it reads: the last steps that changed those fields are causes, and no others.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any

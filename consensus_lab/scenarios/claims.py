@@ -1,7 +1,5 @@
 """Claims in `expect` and `run until`: ``p1 decided Commit(T1)``, ``p2.state = READY``, ``p1 undecided``, ``quiet``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields, is_dataclass

@@ -1,7 +1,5 @@
 """Measures what a run costs: messages, forced writes, message delays and round trips."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace

@@ -4,8 +4,6 @@ A question is asked before a step: ``ask What will a2 answer? | Promise | *nothi
 star. The stepping screen counts the votes; `consensus-lab run` passes over a question.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 from typing import NamedTuple

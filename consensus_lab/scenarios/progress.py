@@ -3,8 +3,6 @@
 It uses what processes show (see `kernel/display.py`) and the claims of the cast about the end of a run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 from typing import NamedTuple

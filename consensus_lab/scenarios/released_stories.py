@@ -4,8 +4,6 @@ Only the scripts are old: they run on today's protocols, and today's board draws
 ``voting/one-acceptor@0.4.0``.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

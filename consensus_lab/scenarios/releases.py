@@ -8,8 +8,6 @@ edited or renamed, so it plays the story of the release that it was made with. E
 makes scenarios of it.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import TypedDict, cast

@@ -4,8 +4,6 @@ Such a file never keeps a command from running. One that cannot be read counts a
 replaced, because a person may still get something out of it.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

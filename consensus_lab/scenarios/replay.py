@@ -3,8 +3,6 @@
 A difference can be a mistake or a correction, so this module does not judge it.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

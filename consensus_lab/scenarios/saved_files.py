@@ -1,7 +1,5 @@
 """Notices that an editor has saved a file."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Saves a run as a text scenario, or as a Python file with that text, which is also a test for pytest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 

@@ -4,8 +4,6 @@ It is a text file (see `script`), or a Python file with a function that gets a `
 the script fails, the result says how far it came, and why. It raises only if a rule fails at the start, and on Ctrl-C.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field, replace

@@ -16,8 +16,6 @@ instruction on how to group steps into slides, or on what they show (see `narrat
 Letter case, blanks and the signs that editors write for ``->`` and ``:`` make no difference (`language.typed_text`).
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The errors of a story that cannot be read, or that does not do what it says."""
 
-from __future__ import annotations
-
 from consensus_lab.language.bad_input import BadInput
 
 

@@ -1,7 +1,5 @@
 """The header of a text scenario, which a list can read without loading the simulator."""
 
-from __future__ import annotations
-
 import re
 from itertools import islice
 

@@ -1,7 +1,5 @@
 """Runs a script step by step, and collects the trace and its narration."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 

@@ -3,8 +3,6 @@
 The screen and the site's player both draw what is computed here.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 from collections.abc import Callable, Iterable, Sequence

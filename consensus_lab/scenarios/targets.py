@@ -11,8 +11,6 @@
 `cast_of` returns the nodes, and `scenario_of` a run that can be shown.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -8,8 +8,6 @@ been possible for the longest time. If that would settle the decision, it lets o
 does. As in the paper, it finds out which decisions are possible by playing on while one node is silent.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
 from typing import NamedTuple

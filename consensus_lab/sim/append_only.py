@@ -3,8 +3,6 @@
 To append to the longest sequence extends the shared list. To append to a shorter one, as in a branch, copies it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 from typing import overload

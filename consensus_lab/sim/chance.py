@@ -8,8 +8,6 @@ integer, so that a single multiplication or shift works on all of them. With lan
 numbers 1, 2 and 3 would be 3_002_001, and multiplying that by 7 would give 21_014_007.
 """
 
-from __future__ import annotations
-
 import math
 import struct
 from collections.abc import Callable, Iterable, Iterator

@@ -3,8 +3,6 @@
 The kinds of choices are in `moves` (what happens without a fault) and `faults`. Each defines `refusal` and `perform`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Any, ClassVar

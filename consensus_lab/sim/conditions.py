@@ -4,8 +4,6 @@ A seed and its conditions determine the whole run. Loss, duplication and delay h
 other faults for each step. The faults themselves are in `faults`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace

@@ -5,8 +5,6 @@ is the effects that a rule asked for, and the new state. Lines of code are not c
 step, and a rule has few lines but many outcomes. Any stream of steps can be measured.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

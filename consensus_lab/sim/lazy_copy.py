@@ -9,8 +9,6 @@ A user's process is always copied whole. Two of its fields may refer to one obje
 without reading it.
 """
 
-from __future__ import annotations
-
 from dataclasses import MISSING, fields
 from functools import cache
 from inspect import getattr_static

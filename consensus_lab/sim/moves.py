@@ -1,7 +1,5 @@
 """What can happen without a fault: a message arrives, a timer fires, a disk catches up, a client submits a request."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, ClassVar

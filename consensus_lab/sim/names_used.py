@@ -6,8 +6,6 @@ But ``type(process) is Voter`` is false, and ``super(type(self), self)`` calls i
 such things get an ordinary object, which is slower.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 from contextlib import suppress

@@ -6,8 +6,6 @@ On a BAG network any message can arrive next. On a FIFO network only the oldest 
 is lost, so are all messages on it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 from typing import Any
 

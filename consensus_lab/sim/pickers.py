@@ -3,8 +3,6 @@
 A picker's choice depends on the world alone. So to go back and forward again gives the same run.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

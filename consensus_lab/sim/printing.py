@@ -1,7 +1,5 @@
 """Keeps what rules print during a run, with the step and the node's name."""
 
-from __future__ import annotations
-
 import io
 import sys
 import traceback

@@ -6,8 +6,6 @@ service for sample requests, and read the text with the classes that occur in th
 samples is read with the classes that the service and the receiving node refer to.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 import typing

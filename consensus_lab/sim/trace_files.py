@@ -1,7 +1,5 @@
 """Write traces to files, and say which command opens them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Mapping
 from contextvars import ContextVar

@@ -1,7 +1,5 @@
 """``python -m consensus_lab.site OUTDIR``: build the course site into a folder outside the repository."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 from functools import partial

@@ -1,7 +1,5 @@
 """Builds the whole site: expands its pages into a temporary folder, runs mkdocs there, and adds Python beside them."""
 
-from __future__ import annotations
-
 import gc
 import importlib.util
 import os

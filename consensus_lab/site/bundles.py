@@ -4,8 +4,6 @@
 relative address in a file therefore starts from the bundle's folder, and so does `document.currentScript`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

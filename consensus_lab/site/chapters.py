@@ -1,7 +1,5 @@
 """The chapters of the course. Their order comes from the menu in `site/mkdocs.yml`."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The map on the home page. The path is its line, and side trips and projects hang off their stops."""
 
-from __future__ import annotations
-
 from html import escape
 
 from consensus_lab.course.steps.path import Destination, Stop, stops

@@ -5,8 +5,6 @@ This is the only code that expands pages. A complete build, the plugin for mkdoc
 `site/zh/` holds the translated pages. A page without a translation appears in English, and says so.
 """
 
-from __future__ import annotations
-
 import json
 import re
 import shutil

@@ -1,7 +1,5 @@
 """Shows code on a page. Each build reads it from the source, so a page cannot show code that no longer exists."""
 
-from __future__ import annotations
-
 import importlib
 import inspect
 import re

@@ -4,8 +4,6 @@ A story is a scripted run of a protocol. The player shows it round by round, wit
 `Deck` holds these rounds. A still picture shows the whole run at once, as a space-time diagram.
 """
 
-from __future__ import annotations
-
 import base64
 import gzip
 import json

@@ -1,7 +1,5 @@
 """The lessons as pages: each handout, its exercises, and hints that open one at a time."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache

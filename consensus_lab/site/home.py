@@ -1,7 +1,5 @@
 """The parts of the home page: the opening tour, the ways through the course, and what its progress is measured by."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress

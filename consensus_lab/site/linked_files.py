@@ -1,7 +1,5 @@
 """Publishes the pictures and other files of a lesson's folder that its handouts link to, if students may have them."""
 
-from __future__ import annotations
-
 import posixpath
 import re
 from urllib.parse import unquote

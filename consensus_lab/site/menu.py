@@ -1,7 +1,5 @@
 """The site's menu, which is completed from the `nav` of mkdocs.yml."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Sequence

@@ -11,8 +11,6 @@ A page describes its frame in its front matter:
 The pages of lessons get their front matter from `handouts`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress

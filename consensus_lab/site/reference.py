@@ -1,7 +1,5 @@
 """Makes the reference pages from the code: the commands' help, the casts, the kernel and the public API."""
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import inspect
@@ -23,6 +21,7 @@ from consensus_lab import kernel
 from consensus_lab.installation import python_command
 from consensus_lab.kernel import client
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.language.catalogue import CHOSEN, ENGLISH
 from consensus_lab.plugins.catalogue import protocol, protocols
 from consensus_lab.plugins.descriptor import descriptor
@@ -53,7 +52,7 @@ def cast_list() -> str:
     for name in protocols():
         make_cast = protocol(name).cast
         choices_by_parameter = descriptor(name).settings
-        parameters = inspect.signature(make_cast).parameters
+        parameters = signature_of(make_cast).parameters
         # Each `word` is the name of a parameter. `cast_words` writes the defaults as a user would type them.
         defaults = cast_words({word: parameter.default for word, parameter in parameters.items()})
         parameter_entries = []
@@ -193,7 +192,7 @@ def _parameters(value: object) -> str:
     """Return a function's parameters in parentheses, without `self` and types. For any other value, return ""."""
     if not inspect.isfunction(value):
         return ""
-    names = [name for name in inspect.signature(value).parameters if name != "self"]
+    names = [name for name in signature_of(value).parameters if name != "self"]
     return f"({', '.join(names)})"
 
 

@@ -5,8 +5,6 @@ manual explains. They reach the search index as the tags of that page, together 
 A chapter also has a boost in the index, which is greater on the path than on a side trip.
 """
 
-from __future__ import annotations
-
 import json
 import warnings
 from functools import lru_cache

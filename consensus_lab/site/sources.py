@@ -3,8 +3,6 @@
 In a checkout, the sources are in `site/`. An installed wheel has a copy of them inside the package.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 The diagram has the states in columns, and its edges are labeled with messages.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator

@@ -5,8 +5,6 @@ Chinese term wherever its characters occur. A Chinese definition begins with the
 `*[ballot]: 提案编号：...` marks both "ballot" and "提案编号".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from typing import Any

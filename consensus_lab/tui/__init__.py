@@ -17,8 +17,6 @@ A fault in the middle of a story starts a new branch:
 The functions here import the rest of the package only when they are called, because Textual is slow to load.
 """
 
-from __future__ import annotations
-
 import builtins
 import gc
 import os
@@ -48,8 +46,7 @@ def run(name: str | None = None, *, step: int | None = None, view: str = "board"
     """Open a scenario (its name or file) or a trace file, by default the start page. Return when the user leaves.
 
     `step` opens it after this number of steps, and `view` is board or steps. Without a name, either opens the first
-    scenario. Raises consensus_lab.user_code.user_files.BadInput if it cannot be opened, and SystemExit with code 1 if
-    the screen fails.
+    scenario. Raises BadInput if it cannot be opened, and SystemExit with code 1 if the screen fails.
     """
     if name is None and step is None and view == "board":
         view = "start"

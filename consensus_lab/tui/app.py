@@ -7,8 +7,6 @@ A screen that the first frame may not show is imported by the method that opens 
 includes the board and the step view. See also `preloading.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Sequence
 from contextlib import suppress

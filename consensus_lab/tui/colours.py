@@ -5,8 +5,6 @@ any kind of color vision can tell apart. Each hue is made lighter or darker unti
 of the theme: text by a contrast of 4.5, and lines by 3, as WCAG 2.2 asks for.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from rich.style import Style

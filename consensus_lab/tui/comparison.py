@@ -3,8 +3,6 @@
 They may be two branches, two stories, a user's class and the library's, or two protocols under the same faults.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

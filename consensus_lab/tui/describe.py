@@ -1,7 +1,5 @@
 """Describes nodes, branches and errors in words, without knowing any protocol. The narrator describes steps."""
 
-from __future__ import annotations
-
 import re
 
 from consensus_lab.kernel import Address, Cast

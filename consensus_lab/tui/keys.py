@@ -1,7 +1,5 @@
 """The keys of all views. The bindings, the footer, the help screen and the command palette are made from them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

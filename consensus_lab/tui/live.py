@@ -5,8 +5,6 @@ line that begins with "now" does not lag: it shows what the servers report about
 of real faults are based on those reports, too.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 from collections import deque

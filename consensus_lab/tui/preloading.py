@@ -4,8 +4,6 @@ The jobs run in the app's own task, between its messages. There is no thread, so
 module, and the program can end after any job. In return, a key waits for the job that is running, so keep jobs short.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from contextlib import suppress

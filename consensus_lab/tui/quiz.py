@@ -1,7 +1,5 @@
 """The votes of a class on a question of a story, and how they are typed and shown. Both views use this."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.language.line_breaks import columns, padded

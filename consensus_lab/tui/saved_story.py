@@ -1,7 +1,5 @@
 """Opens a story again when its file is saved, and stays at the same place in it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import TYPE_CHECKING
 

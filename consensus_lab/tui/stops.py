@@ -4,8 +4,6 @@ A stop is one of three things: a claim about the state such as "p1 decided", in 
 the name of a message or timer; or one of the EVENTS, such as "a fault".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 

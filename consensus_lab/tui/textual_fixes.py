@@ -1,7 +1,5 @@
 """What the app changes in Textual: the order of keys, when it draws, suspending, control characters, and wide text."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """The titles and summaries with which stories, free boards, lectures and the tour are listed."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus_lab.board.lectures import is_lecture

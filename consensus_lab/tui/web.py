@@ -6,8 +6,6 @@ the other users of this machine, and a check of two headers keeps out the other 
 The page of textual-serve asks Google for a font; that link is taken out, so it works offline.
 """
 
-from __future__ import annotations
-
 import re
 import secrets
 from collections.abc import Awaitable, Callable

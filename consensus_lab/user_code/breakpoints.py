@@ -1,7 +1,5 @@
 """Decides what `breakpoint()` does in a user's rules."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Lets a debugger stop in a user's rules: pdb, or the debugger of an editor, if it has started this process."""
 
-from __future__ import annotations
-
 import itertools
 import sys
 import traceback

@@ -5,8 +5,6 @@ own visitors call themselves for each level, and would exhaust the stack. So suc
 every reader of a user's code has to expect anyway.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import deque
 

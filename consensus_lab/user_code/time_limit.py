@@ -14,8 +14,6 @@ two pauses for the time between two looks, and code is stopped only if several l
 that a user's function has caught it and still runs, `_unwind` forces that function to end.
 """
 
-from __future__ import annotations
-
 import _thread
 import dis
 import gc

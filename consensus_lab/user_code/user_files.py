@@ -1,7 +1,5 @@
 """Reads text files, numbers and names from users. Each error is a sentence."""
 
-from __future__ import annotations
-
 import errno
 import re
 from collections.abc import Iterable
@@ -9,7 +7,7 @@ from contextlib import suppress
 from difflib import get_close_matches
 from pathlib import Path
 
-from consensus_lab.language.bad_input import BadInput as BadInput
+from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.decoding import decode, decode_file, encoding_of, line_of_error
 
 COLOUR = re.compile(r"\x1b\[[0-9;]*m")

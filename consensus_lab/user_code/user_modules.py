@@ -5,8 +5,6 @@ story that imports both share the same message classes: a message of one copy of
 another copy.
 """
 
-from __future__ import annotations
-
 # A list of the subjects or their stories loads none of a user's files.
 __lazy_modules__ = [
     "consensus_lab.kernel.cast",

@@ -5,8 +5,6 @@ and only gets another class, so all references to it stay valid. The library's c
 are never changed, and other servers in the same process are not affected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import Any
 

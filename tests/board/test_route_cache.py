@@ -1,7 +1,5 @@
 """The frames of a motion share their routes, and look the same as if each had found its own."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.board.deck import deck_of

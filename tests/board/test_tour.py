@@ -1,7 +1,5 @@
 """The opening tour: a real run with one sentence per click, in which the visitor acts."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -1,7 +1,5 @@
 """A search stops before it fills the machine, and no advice names a search that would."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from pathlib import Path

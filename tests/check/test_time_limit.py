@@ -1,7 +1,5 @@
 """`--seconds` is the time on the wall: a search or a campaign ends within a second of it, however slow the work is."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any

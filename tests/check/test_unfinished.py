@@ -1,7 +1,5 @@
 """What follows a search that cannot finish, and what a verdict says if `--steps` has cut runs short."""
 
-from __future__ import annotations
-
 import re
 import runpy
 import shlex

@@ -1,7 +1,5 @@
 """The run that a random walk finds is shortened, but only to a run that the search itself could have taken."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

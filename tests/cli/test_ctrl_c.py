@@ -1,7 +1,5 @@
 """Ctrl-C prints no traceback, whenever it comes. Each test lets the command send itself the signal at a fixed point."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A file that is too large or too deeply nested is refused with a plain reason, and a full disk leaves no half."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

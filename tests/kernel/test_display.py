@@ -1,7 +1,5 @@
 """What a screen shows of processes and messages at a glance, without knowing their protocol."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.kernel import Context

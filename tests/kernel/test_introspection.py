@@ -1,7 +1,5 @@
 """Where the interpreter does not say what a function uses, the library assumes the worst."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from typing import Any

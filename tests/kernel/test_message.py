@@ -1,7 +1,5 @@
 """A message is made, compared and refused as the frozen dataclass that it is, however quickly it is made."""
 
-from __future__ import annotations
-
 import copy
 import inspect
 import pickle

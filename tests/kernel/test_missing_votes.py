@@ -1,7 +1,5 @@
 """The number of votes that a quorum lacks is exact, and takes little work even for 50 nodes."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import dataclass
 from itertools import batched, combinations

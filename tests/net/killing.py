@@ -1,7 +1,5 @@
 """A cluster whose nodes can be killed and started again."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.net.events import Event, Report, silent
 from consensus_lab.net.on_tcp.cluster import Cluster

@@ -1,7 +1,5 @@
 """Processes that break, for the tests of hosts and clusters."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context

@@ -1,7 +1,5 @@
 """Protocols that replicate a log, as a test sees them from outside: how to ask for a write, what events tell of it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any

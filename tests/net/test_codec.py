@@ -1,7 +1,5 @@
 """What goes through the codec comes out the same: structure and types, for every value a message may hold."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -1,7 +1,5 @@
 """Frames: whatever way a stream is cut, the same frames come out of it, and nobody can make us wait for a lie."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

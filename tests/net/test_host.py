@@ -1,7 +1,5 @@
 """A host stops rather than go on: what it does when a rule raises, a disk fails, or somebody asks it to stop."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from collections.abc import Callable, Coroutine, Iterator, Sequence

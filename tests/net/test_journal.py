@@ -1,7 +1,5 @@
 """A journal keeps what it was given: a batch that never was durable is cut, damage before it is refused."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Real processes, killed again and again while clients write: nothing acknowledged is lost, and all logs are equal."""
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """A message that is too long for a frame travels in parts, keeps its place, and arrives whole or not at all."""
 
-from __future__ import annotations
-
 import random
 
 import pytest

@@ -1,7 +1,5 @@
 """The TCP bus among strangers and slow peers: what is wrong closes one connection, and says why."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Coroutine, Iterator

@@ -1,7 +1,5 @@
 """A vocabulary with every shape a message can have, for the tests of codec and journal."""
 
-from __future__ import annotations
-
 from enum import Enum, IntEnum
 from typing import Any, NamedTuple
 

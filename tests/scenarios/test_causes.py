@@ -1,7 +1,5 @@
 """The causes of a step: what it needed, and nothing else."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from consensus_lab.scenarios.causes import Causes

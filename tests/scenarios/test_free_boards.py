@@ -1,7 +1,5 @@
 """Free boards, typed requests and the experiments that change a cast."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from random import Random
 

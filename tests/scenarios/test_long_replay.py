@@ -1,7 +1,5 @@
 """A replay checks an invariant again only after a step that concerns it, and finds the same violations."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

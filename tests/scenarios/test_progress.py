@@ -1,7 +1,5 @@
 """Who waits for what, who is blocked, and where two quorums meet."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.plugins.catalogue import make_cast

@@ -1,7 +1,5 @@
 """A request that a viewer writes out as a message is converted or refused, so no correct protocol looks wrong."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import MISSING, fields, is_dataclass
 

@@ -9,8 +9,6 @@ After every key and click, a walk waits until the page is at rest, and checks th
 Each pass makes every kind of move once, in a random order, so even a short walk meets them all.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

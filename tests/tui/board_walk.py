@@ -4,8 +4,6 @@ The walk looks at what is open, and chooses among the things on offer there. So 
 of a menu about as often as a teacher does. All keys go through the real app, and a seed always gives the same walk.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Mapping
 from random import Random

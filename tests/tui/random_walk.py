@@ -4,8 +4,6 @@ Events go in as a terminal sends them, without the pauses of `Pilot`, so that a 
 hardly ever reach an entry deep in the board's menus, so the board has a walk of its own in `board_walk`.
 """
 
-from __future__ import annotations
-
 import asyncio
 from random import Random
 

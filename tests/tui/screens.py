@@ -1,7 +1,5 @@
 """What the tests of the screen share: an app on a session, and the screen as text."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import io

@@ -1,7 +1,5 @@
 """A real terminal for the tests of the screen: tmux runs it, sends keys, and reads what is on it."""
 
-from __future__ import annotations
-
 import os
 import select
 import shlex

@@ -1,7 +1,5 @@
 """Two runs side by side in lockstep: branches, an own class and the library's, two protocols under the same faults."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A report ends with one command. Its screen counts steps as the report does, and has keys for all other commands."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """The screen knows no protocol: not one is imported, and not one of their words is written there."""
 
-from __future__ import annotations
-
 import ast
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Three lectures, given in a real terminal by the keys that a teacher presses: the point of each is on the screen."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

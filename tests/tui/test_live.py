@@ -1,7 +1,5 @@
 """The screen follows a run that goes on elsewhere: who watches the present stays there, and who looks back is left."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

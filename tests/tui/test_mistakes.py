@@ -1,7 +1,5 @@
 """Mistakes in a student's class are shown where they matter, and never end the screen."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

@@ -1,7 +1,5 @@
 """The command palette opens over a dialog, and its command may change what that dialog asks about."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.tui.screens.dialog import close_dialogs

@@ -1,7 +1,5 @@
 """Opening: a name, a file or a trace becomes a session; everything else is a sentence."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

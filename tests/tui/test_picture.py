@@ -1,7 +1,5 @@
 """The picture in the manual is the real screen. `pytest tests/tui/test_picture.py --record` takes it again."""
 
-from __future__ import annotations
-
 import html
 import re
 

@@ -1,7 +1,5 @@
 """A scenario asks what happens next; the class votes by keys, and the score is kept."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.board.deck import StoryNarration

@@ -1,7 +1,5 @@
 """The screen overrides a private method of Textual. An override whose original is gone does nothing, silently."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 

@@ -4,8 +4,6 @@ In `make soak` the events overlap on purpose, so even the same seed does not alw
 walks in which the app comes to rest after each event.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Every text of the screen can be read in every theme: its contrast is computed from what is drawn."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

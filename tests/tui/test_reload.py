@@ -1,7 +1,5 @@
 """After an edit the session is loaded again at the same step, and a trace says where it is no longer as recorded."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

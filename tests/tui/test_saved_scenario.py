@@ -1,7 +1,5 @@
 """A session becomes a file that `consensus-lab run` performs and pytest tests, also on somebody else's machine."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A session: history is kept, whatever is chosen in it."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -1,7 +1,5 @@
 """The prompt and the menus of `zk show`, with a mock for the real servers."""
 
-from __future__ import annotations
-
 from queue import SimpleQueue
 from unittest.mock import Mock
 

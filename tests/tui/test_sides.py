@@ -1,7 +1,5 @@
 """The partition editor begins with the sides into which cuts have parted the nodes."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Links
 from consensus_lab.sim import Cut, Partition, World
 from consensus_lab.tui.screens.settings import sides

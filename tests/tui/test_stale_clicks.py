@@ -1,7 +1,5 @@
 """A list became shorter after it was drawn, and somebody clicks where an option was."""
 
-from __future__ import annotations
-
 import pytest
 from rich.style import Style
 from textual import events

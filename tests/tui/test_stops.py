@@ -1,7 +1,5 @@
 """Running to a place in the words of `expect`, at events, and through a story."""
 
-from __future__ import annotations
-
 import pytest
 from textual import events
 

@@ -1,7 +1,5 @@
 """The screen in a real terminal: tmux runs it, sends keys, and reads what is on the glass."""
 
-from __future__ import annotations
-
 import os
 import pty
 import select

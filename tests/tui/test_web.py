@@ -1,7 +1,5 @@
 """`play --web`: the screen in a browser on this machine, and for no other site or user."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import signal

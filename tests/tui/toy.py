@@ -3,8 +3,6 @@
 Nothing in `consensus_lab.tui` may know these names; that it shows them anyway is what the tests are about.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """Answers that do what their task says and no more, and so rely on the server to spare them every other case."""
 
-from __future__ import annotations
-
 import runpy
 from collections.abc import Iterable
 from functools import cache

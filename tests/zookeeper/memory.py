@@ -1,7 +1,5 @@
 """Counts the memory that code asks for. Unlike time, it is the same on a busy machine."""
 
-from __future__ import annotations
-
 import tracemalloc
 from collections.abc import Callable, Iterable
 

@@ -1,7 +1,5 @@
 """A server under test, its disk in the hand of the test, and clients that speak the wire's bytes to it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any

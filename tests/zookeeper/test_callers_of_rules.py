@@ -1,7 +1,5 @@
 """A rule that passes its step runs in a real server, because its callers handle what its task doesn't mention."""
 
-from __future__ import annotations
-
 import inspect
 import textwrap
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``consensus-lab zk serve``: in the foreground, until it is told to end."""
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

@@ -3,8 +3,6 @@
 A deck first builds a scene with all that it knows of a round. `focused` lists every later adjustment, in their order.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """Finds the nodes that have nothing to do with a round, so that a renderer can let them fade."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import replace
 

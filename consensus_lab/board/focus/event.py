@@ -1,7 +1,5 @@
 """Makes the bubble, the bright arrows and the tallies of a picture tell the same story."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Keeps the highlight for the changes that a round's event explains. Where everything is marked, nothing stands out."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """With details, each arrow carries the name that its message has in the books and in the code, such as PreCommit."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.board.slide import Arrow, Scene

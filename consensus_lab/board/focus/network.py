@@ -1,7 +1,5 @@
 """Leaves out the remarks on the network that have nothing to do with the event of a round."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.board.slide import Card, Scene

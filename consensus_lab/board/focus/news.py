@@ -1,7 +1,5 @@
 """Sums up what has happened to the nodes in a round, for the headline of a picture in which nobody speaks."""
 
-from __future__ import annotations
-
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.language.sentences import tr, translated
 

@@ -9,8 +9,6 @@ If no receiver has a thought, ``reason_of_sender(steps)`` may say why a node has
 those of one sender that the round draws as arrived. Their `before` and `after` enclose only their own step.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 

@@ -1,7 +1,5 @@
 """Chooses the two short lines that stand beside a node. Whatever else is known about it is among the details."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@ Begin with `reading`, which reads such a file. `runs` plays its stories before t
 keeps track of what has been read.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.language.sentences import language

@@ -1,7 +1,5 @@
 """Keeps track of the files that a lecture is made of, so that it can be loaded again when one of them is saved."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.board.lectures.reading import Lecture, lecture_path, load_lecture

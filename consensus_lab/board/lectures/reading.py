@@ -8,8 +8,6 @@ After the first line, each line is one of four things:
     crash p1                    an action belongs to the 'what if:' above it
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 Begin with `scene_of` in this module.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from itertools import permutations, product

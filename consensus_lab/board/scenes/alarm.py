@@ -1,7 +1,5 @@
 """Says which invariants a world violates, and whether a fault that the protocol does not tolerate is to blame."""
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from math import inf

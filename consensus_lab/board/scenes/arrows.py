@@ -1,7 +1,5 @@
 """Turns the messages of a round, and those that are still in flight, into arrows."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

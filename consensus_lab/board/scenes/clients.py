@@ -1,7 +1,5 @@
 """Tells apart the clients for which the single figure of the outside world stands."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from string import ascii_uppercase

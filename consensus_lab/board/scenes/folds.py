@@ -1,7 +1,5 @@
 """Chooses the few messages that are drawn in a fold, a round into which an author has merged many steps."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.scenes.arrows import arrow_of_step, is_client, slot_of

@@ -7,8 +7,6 @@ patterns, and a pattern that matches nothing is an error, so a picture cannot sh
 ``consensus_lab/site/README.md`` describes the file.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from difflib import get_close_matches

@@ -1,7 +1,5 @@
 """Makes sure that a sequence diagram has each ballot, epoch, zxid or term that the caption of its round compares."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence

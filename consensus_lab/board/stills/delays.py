@@ -5,8 +5,6 @@ promptly. But a late one would show a participant that votes yes after it has ab
 message has two rows: a hollow arrow for its *departure*, and a mark on its receiver's lane for its end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from consensus_lab.board.stills.event_rows import is_crash

@@ -3,8 +3,6 @@
 One event is one row, and a message stands where it ends. Equal events share a row, unless a cause stands between them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 
 from consensus_lab.board.stills.events import ARRIVES, RESULT, StillEvent

@@ -3,8 +3,6 @@
 Each event has a `line` such as ``p1 -> coordinator Yes T1`` or ``p2 crashes``, by which an author can select it.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container, Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase

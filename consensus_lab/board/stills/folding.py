@@ -1,7 +1,5 @@
 """Makes a crowded round of a sequence diagram shorter, and says what has been left out."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 

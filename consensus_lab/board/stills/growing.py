@@ -15,8 +15,6 @@ An author's plan was made for a small, finished figure, so it chooses only the t
 of the cast, which is the same in all stories of a protocol.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Hashable, Mapping, Sequence
 from typing import NamedTuple

@@ -5,8 +5,6 @@ or a truncated entry. We find outcomes by comparing two boards, so the two views
 protocol needs no code for its diagram.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator, Sequence
 from functools import cache, partial

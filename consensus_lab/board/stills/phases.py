@@ -7,8 +7,6 @@ A reader would take such a heading for a step back, though. So without the detai
 which the run advances.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """Shortens a still in which the same events come again and again, such as a timeout and a resend to a crashed node."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.stills import Still

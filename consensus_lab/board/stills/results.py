@@ -5,8 +5,6 @@ which name the node that acts. If an author or a protocol has written it as a wh
 begin with the names of nodes. Either way, we leave out what an arrow or a mark says already.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

@@ -3,8 +3,6 @@
 As everywhere in a still, steps are counted from 1, whereas a deck counts them from 0.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from dataclasses import is_dataclass

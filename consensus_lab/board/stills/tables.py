@@ -3,8 +3,6 @@
 A space-time diagram shows what happens, but it cannot line up the logs of several nodes. A table does that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -24,8 +24,6 @@ player, whose heading names the variant and whose caption reports the violation.
     export            all rounds of a deck, for the site's player
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from functools import lru_cache

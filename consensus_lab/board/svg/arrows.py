@@ -1,7 +1,5 @@
 """The traffic of a scene: cut and repaired links, messages as tokens on lines, and the bar for all-to-all rounds."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence

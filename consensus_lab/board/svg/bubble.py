@@ -1,7 +1,5 @@
 """The one speech bubble of a round. It has a row of its own, in which no node stands, so it names its speaker."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 

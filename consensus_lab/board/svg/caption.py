@@ -1,7 +1,5 @@
 """The one caption below a picture in the site's player. It also reports a violation or a stall, but only once."""
 
-from __future__ import annotations
-
 import re
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ The sections of a project's report always take the full width. So does the first
 then stands between it and the other two.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Sequence
 from functools import partial

@@ -1,7 +1,5 @@
 """The text alternative of a picture. It comes from the same scene, so it says what the picture shows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.board.scenes import cuts_in_words

@@ -3,8 +3,6 @@
 An occupant is a part of its own. If it has a key, a browser lets it glide from one station to the next.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from math import ceil, cos, radians, sin
 

@@ -8,8 +8,6 @@ The rounds of a deck have bare pictures. Whoever shows one must also show the ro
 its "violation".
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any, TypedDict

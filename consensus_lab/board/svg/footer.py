@@ -1,7 +1,5 @@
 """The lines around the nodes: the notice of a variant above, and notes, the alarm and the key to the marks below."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, lru_cache
 

@@ -3,8 +3,6 @@
 Columns that do not fit get a smaller font, and then shorter lines. If that is not enough, each scene shows a window.
 """
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_right
 from collections.abc import Mapping

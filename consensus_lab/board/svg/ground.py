@@ -1,7 +1,5 @@
 """What lies under and above the nodes: lanes, the torn ground of a partition, and the strip of phases."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache, lru_cache
 from itertools import pairwise

@@ -5,8 +5,6 @@ On a phone, those others have lanes of their own at the top. A partition gives e
 Seats belong to a state of the network and not to a round. So a node moves only when a partition begins or ends.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise

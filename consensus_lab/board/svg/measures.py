@@ -4,8 +4,6 @@ From left to right there are the wings, the channel, and the lanes. A lane holds
 cells. All lines between nodes stay in the channel, so they cannot meet any words.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from itertools import product
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """What has happened in a round without any message. If nobody speaks, it takes the row of speech as a headline."""
 
-from __future__ import annotations
-
 from consensus_lab.board.focus.news import main_events, news_of_nodes
 from consensus_lab.board.scenes import cuts_in_words
 from consensus_lab.board.slide import FAILURE, Scene

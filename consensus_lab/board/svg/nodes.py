@@ -1,7 +1,5 @@
 """How one node looks: its shape, the ring of its timer, and the words beside it."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 from math import pi
 

@@ -4,8 +4,6 @@ A part has a key that stays the same from round to round. So a browser can blend
 show: parts with the same key move, and the others fade in or out.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Hashable, Iterable, Sequence
 from enum import IntEnum

@@ -1,7 +1,5 @@
 """Chooses the form of a frame's pictures. It is chosen once for all scenes, so that nothing jumps between rounds."""
 
-from __future__ import annotations
-
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.arrows import exchange_of
 from consensus_lab.board.svg.bubble import speech_height

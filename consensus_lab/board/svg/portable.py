@@ -4,8 +4,6 @@ The site's pictures get their looks from a style sheet, with variables and selec
 apply that sheet ourselves, and write the result on each shape as plain attributes of SVG 1.1.
 """
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import NamedTuple

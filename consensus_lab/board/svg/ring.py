@@ -3,8 +3,6 @@
 The ring is convex, so no straight line between two nodes meets a third.
 """
 
-from __future__ import annotations
-
 from itertools import combinations
 from math import cos, pi, sin
 

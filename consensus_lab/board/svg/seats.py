@@ -3,8 +3,6 @@
 An end of an arrow that has no card, such as ``client``, is a guest. It is drawn like a node, but has no state.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Mapping, Sequence

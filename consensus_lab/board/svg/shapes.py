@@ -3,8 +3,6 @@
 Each element is a line of SVG. Most come again in every round, so they are cached.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Iterable, Iterator

@@ -9,8 +9,6 @@ Only a violated invariant is red, and not even that beside a value named red. Ev
 so the picture works in black and white.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache

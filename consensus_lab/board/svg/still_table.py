@@ -1,7 +1,5 @@
 """Draws a table of a still: a row for each node, with its boxes lined up in columns, its facts and its tally."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import accumulate
 from typing import NamedTuple

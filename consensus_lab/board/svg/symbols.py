@@ -1,7 +1,5 @@
 """The small things in a picture: icons, boxes with words in them, tokens and tallies."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from consensus_lab.board.slide import FAILURE, is_at_stake, tone_in

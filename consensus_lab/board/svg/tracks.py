@@ -5,8 +5,6 @@ stretch to itself, on which its token rests. The lines of a broadcast share one 
 Lines between a wing and a lane cross the channel. Each line meets its node at a height of its own, which is its port.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Mapping, Sequence
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The two bodies that are no grid: a tree of items, and bytes. Each is one piece, which stands in a lane."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from consensus_lab.board.slide import Frame

@@ -1,7 +1,5 @@
 """The way of a line between two nodes. Every way stays in the stage's channel, so it meets no words."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import lru_cache
 from math import dist

@@ -7,8 +7,6 @@ slide with details, always has it. If the window is too low, the drawing has mor
 Begin with `picture`, which puts the parts of a slide on a `canvas`.
 """
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from consensus_lab.board.scenes import timer_in_words

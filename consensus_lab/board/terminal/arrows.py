@@ -4,8 +4,6 @@
 A faint message has a thin grey line, and is left out if it finds no clean way.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import product, takewhile
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Draws what reaches across the whole picture: the strip of phases, and the tear of a partition with its verdicts."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import accumulate
 

@@ -4,8 +4,6 @@
 `Canvas.put` does cover it, for drawings that are made in layers, such as a label on a line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import lru_cache
 from itertools import groupby

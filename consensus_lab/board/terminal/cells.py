@@ -1,7 +1,5 @@
 """Draws the cells of a grid, with all that stands above, below and around them."""
 
-from __future__ import annotations
-
 from itertools import groupby
 from typing import Any
 

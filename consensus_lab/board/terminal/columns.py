@@ -9,8 +9,6 @@ All rounds of a story are measured together, so that nothing jumps. If they are 
 in the end the cells scroll.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 from enum import IntEnum

@@ -6,8 +6,6 @@ they do for a long history. The sections of a project's report always take the f
 A step has only half a screen for the picture, so `draw_cause_first` begins with the inputs and the lines that ran.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Draws a diagram: the nodes in a strip at the top, and below them boxes at fixed places with arrows between them."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import ceil
 

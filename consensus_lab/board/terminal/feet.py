@@ -1,7 +1,5 @@
 """The words below the columns of a grid: what only the viewer can count, and the captions of groups."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.board.slide import tone_in

@@ -1,7 +1,5 @@
 """Draws bytes with named fields. The lines wrap, and each field is a bar between its name and its value."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from itertools import zip_longest

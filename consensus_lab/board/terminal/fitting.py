@@ -1,7 +1,5 @@
 """Makes a scene fit that is too large. Users' values can be of any length, and their trees of any size."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

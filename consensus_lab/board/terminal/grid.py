@@ -1,7 +1,5 @@
 """Draws a grid as lanes: each row has a node, its state and its cells. The other nodes face the lanes from the left."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from copy import copy
 from dataclasses import replace

@@ -4,8 +4,6 @@ Only the rounds in sight are laid out, from the current one upward. So we always
 the time we come to the round that has sent it.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 These words are written last, on cells that nothing else needs. So they never change the layout.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 
 from consensus_lab.board.legend import box_in_words, chips_of, fate_words, legend_of_cells

@@ -3,8 +3,6 @@
 The lanes hold only arrows and marks. One column beside them has all the words, so a label never leaves its arrow's row.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from itertools import pairwise
 from typing import Literal

@@ -3,8 +3,6 @@
 Cause precedes effect: time passes, the senders change, the tokens travel, and only then the receivers change.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any, Literal, NamedTuple

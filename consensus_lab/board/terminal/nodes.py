@@ -3,8 +3,6 @@
 The words are the lines of `focus.words`. Only where these are too wide are they broken anew, and then shortened.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

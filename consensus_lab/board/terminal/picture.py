@@ -4,8 +4,6 @@ Each part is drawn only on cells that the parts before it have left free, so not
 room become a line of text below the body.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from typing import NamedTuple

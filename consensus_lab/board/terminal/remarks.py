@@ -1,7 +1,5 @@
 """The lines below the body of a picture: footnotes, the details, the cut links, and the alarm."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.board.legend import FLAT, chips_of

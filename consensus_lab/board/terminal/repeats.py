@@ -1,7 +1,5 @@
 """Finds the words that would only repeat what stands below a picture, so that the screen says each thing once."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """The words that explain a row of a sequence diagram. Each row explains itself, so the diagram needs no legend."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Sequence
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 The seats depend only on the story and on the sides of a partition, and never on what else a round shows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import product
 from typing import NamedTuple

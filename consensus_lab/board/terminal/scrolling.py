@@ -3,8 +3,6 @@
 The columns that a round changes and those that its sentence names come first, even if others between them must go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import pairwise

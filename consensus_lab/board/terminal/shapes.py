@@ -3,8 +3,6 @@
 Each differs from the others by its characters, so a terminal without color shows the same.
 """
 
-from __future__ import annotations
-
 from math import ceil
 from typing import NamedTuple
 

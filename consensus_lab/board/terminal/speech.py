@@ -1,7 +1,5 @@
 """Writes the one speech or thought of a round, in rows that are reserved for it on the speaker's side."""
 
-from __future__ import annotations
-
 from consensus_lab.board.slide import Bubble, Scene
 from consensus_lab.board.terminal.canvas import Line, Span, colored, length_of
 from consensus_lab.board.text import width_of, wrapped

@@ -1,7 +1,5 @@
 """A whole still as a sequence diagram in text, with its notes and tables."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.stills import Still

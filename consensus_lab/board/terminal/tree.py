@@ -4,8 +4,6 @@ The wall stands for the server, so messages run between the clients and the wall
 watches it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from copy import copy
 from itertools import product

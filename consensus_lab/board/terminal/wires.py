@@ -7,8 +7,6 @@ a line with several senders and several receivers would show messages that nobod
 A message from outside the picture gets a short line, a *stub*, which names its other end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from itertools import chain, product
 from typing import NamedTuple

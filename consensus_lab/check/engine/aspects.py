@@ -12,8 +12,6 @@ In two cases the view does return something incomplete, so the search must notic
 - `decisions` are sorted by node and lack repetitions. See `try_other_decisions`.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

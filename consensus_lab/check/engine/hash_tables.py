@@ -7,8 +7,6 @@ on. The key 0 marks a free slot.
 In numpy, ``a.take(indices)`` is a faster ``a[indices]``, and ``flatnonzero(flags)`` lists the indices of true flags.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import numpy as np

@@ -1,7 +1,5 @@
 """How much memory this process uses, and how much memory and CPU time the machine can spare for a search."""
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Iterator

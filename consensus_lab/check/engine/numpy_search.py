@@ -12,8 +12,6 @@ all local states, so both processes would run most of the rules.
 In numpy, ``a.take(indices)`` is a faster ``a[indices]``, and ``flatnonzero(flags)`` lists the indices of true flags.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable, Hashable, Sequence
 from contextlib import closing

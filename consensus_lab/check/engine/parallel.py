@@ -16,8 +16,6 @@ Helpers may also save less than they cost, for example if other programs keep th
 the search waits much longer before the next fork. All times are processor time, so waiting for a core causes no fork.
 """
 
-from __future__ import annotations
-
 import mmap
 import os
 import signal

@@ -15,8 +15,6 @@ Sleep sets were tried and left out. They save no states, and only 17 % of the st
 take five times as long.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial

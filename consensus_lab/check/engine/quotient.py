@@ -10,8 +10,6 @@ not behind 1 and 2. So before a search reports a proof, it is repeated with a qu
 Journals never stop growing, either. So two journals count as equal if replaying them gives the same process.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from functools import cache, partial
 from typing import Any

@@ -8,8 +8,6 @@ There is no reduction here. A step is only an addition, and any test that could 
 Where a reduction saves enough states, the user asks for it: see `partial_order` and `symmetry`.
 """
 
-from __future__ import annotations
-
 import gc
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Iterator, Sequence

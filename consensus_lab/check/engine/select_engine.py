@@ -4,8 +4,6 @@ For millions of states, numpy is several times as fast (`make bench ARGS=checker
 search begins in plain Python. The browser has no numpy, and stays with plain Python.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import math
 import os

@@ -3,8 +3,6 @@
 The other searches keep only the states. This one also keeps the edges, so it gives each state a number.
 """
 
-from __future__ import annotations
-
 from array import array
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence

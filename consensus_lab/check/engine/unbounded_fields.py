@@ -6,8 +6,6 @@ with every timeout. A large finite space can look the same, so the verdict only 
 The search keeps all local states and their outcomes anyway. So this runs afterwards, and costs the search nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass
 from itertools import pairwise

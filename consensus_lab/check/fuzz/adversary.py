@@ -9,8 +9,6 @@ one particular step, so the first times that the search meets a situation, it al
 that wait for this server arrive now, or the server crashes between two records of its last rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Hashable, Sequence
 from itertools import combinations, permutations, product
 from typing import Any

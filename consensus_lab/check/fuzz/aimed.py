@@ -20,8 +20,6 @@ A reaction is not carried out at once, but scheduled for the same microsecond. S
 step and the fault, and the step's messages are already in flight.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Hashable, Sequence
 from functools import partial

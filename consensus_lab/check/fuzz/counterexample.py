@@ -12,8 +12,6 @@ The text has at most `LINES` lines of `WIDTH` columns, so that it can be read as
 The *index* of a step counts from 0, like `Line.place`. Its *number* is what the reader sees, and counts from 1.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass

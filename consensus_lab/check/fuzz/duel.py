@@ -13,8 +13,6 @@ Rivals that have written the same record as leaders, as if they led in one term,
 turns come first.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field

@@ -8,8 +8,6 @@ crash.
 The modules `faults`, `aimed`, `plots` and `simulation` carry the faults out.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field

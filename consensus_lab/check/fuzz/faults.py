@@ -5,8 +5,6 @@ says how often each kind of fault happens. Message loss, delays and slow disks a
 them separately for each message and each write.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 
 from consensus_lab.check.fuzz.simulation import SIDE_EFFECT, ConnectionRun, FuzzRun

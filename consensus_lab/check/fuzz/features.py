@@ -8,8 +8,6 @@ Some features are *signs*, which right protocols seldom have. A sign is no viola
 so the search prefers the states that have one.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Hashable, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ run therefore counts only if its messages keep flowing while no timer fires and 
 timers does not pass that test, and its run stays as it is.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.check.fuzz.shortening import Moves, Player, Shortener, StallShortener

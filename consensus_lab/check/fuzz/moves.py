@@ -16,8 +16,6 @@ request and the held messages.
 Clients take part in every group. They retry and receive replies as their own rules say, and their links fail, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import product
 

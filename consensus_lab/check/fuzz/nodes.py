@@ -17,8 +17,6 @@ the node restarts. Two nodes that differ only in their journals can therefore sh
 Messages, timers, records and decisions are the protocol's own objects, so their type is `Any`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, fields, is_dataclass
 from functools import cache, lru_cache

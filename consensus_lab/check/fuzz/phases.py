@@ -16,8 +16,6 @@ A cast without a service gets a *plain* run instead, which has only random fault
 run with *aimed* faults, which strike at a vulnerable moment and not at random.
 """
 
-from __future__ import annotations
-
 import typing
 from collections import Counter
 from collections.abc import Callable, Container, Mapping, Sequence

@@ -12,8 +12,6 @@ writes and announces something.
 The lessons call a fault script a *plot*, as do this module and `Directed.plot`.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from dataclasses import dataclass, field, replace

@@ -10,8 +10,6 @@ A right design mostly ignores a message from before the last election, or steps 
 other majorities try at once to contradict its receiver, and that kind is held more often from then on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Sequence
 from enum import Enum, auto
 from functools import partial

@@ -10,8 +10,6 @@ The faults here are also shorter and closer together than those of `fault_profil
 them, and a cluster that is broken all the time commits nothing that it could lose.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

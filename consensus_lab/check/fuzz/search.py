@@ -9,8 +9,6 @@ something at that very step. A search gives no verdict. It yields the runs that 
 them with the usual checks and deadlines.
 """
 
-from __future__ import annotations
-
 import typing
 from abc import ABC, abstractmethod
 from collections import Counter

@@ -12,8 +12,6 @@ The searches take millions of steps here, so this module is written for speed. M
 protocol's own objects, so their type is `Any`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache

@@ -10,8 +10,6 @@ shortest run that fails. The model checker's search finds that one.
 - `StallShortener` handles runs whose failure is that they make no progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple

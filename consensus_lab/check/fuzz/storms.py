@@ -5,8 +5,6 @@ exercise instead states its faults itself, such as at most two crashes, and its 
 seed draws other numbers here than in `sim.pickers.Seeded`, but the probabilities are the same.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 from collections.abc import Iterable, Iterator, Sequence

@@ -8,8 +8,6 @@ Each is a `Strategy`, which only proposes *trials*: a schedule, and the seeds to
 so all strategies have the same checks and the same deadlines, and none of them can give a verdict of its own.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence

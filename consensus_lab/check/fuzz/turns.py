@@ -5,8 +5,6 @@ which a server takes office, or at the first answer. A timer fires only when the
 election costs a dozen steps, and not the hundreds of heartbeats of a timed run.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import product
 from math import inf

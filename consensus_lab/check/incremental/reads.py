@@ -4,8 +4,6 @@ Whatever is evaluated and cached is a *question*. It is one of three things: an 
 state; a goal, which must hold at the end of a run; or a summary, which is a helper function that invariants share.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping
 from typing import Any, Literal, NamedTuple
 

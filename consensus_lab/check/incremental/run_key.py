@@ -7,8 +7,6 @@ A *question* is an invariant, a goal, or a summary (a helper function that invar
 integer, too, in which bit n stands for the question at position n.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from itertools import repeat
 from operator import itemgetter

@@ -4,8 +4,6 @@ For a run, a function of the protocol (a `Reading`) says which messages are call
 difference which server got a request, or how often. To record calls to real processes, use `Recorder`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A history is a list of clients' calls, with their times and answers. This module records and reads histories."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, replace

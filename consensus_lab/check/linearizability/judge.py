@@ -4,8 +4,6 @@ There are three results. A history is linearizable, and then there is an order t
 Or that is unknown because the budget was spent, since the problem is NP-complete (Gibbons and Korach, 1997).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field

@@ -12,8 +12,6 @@ history is shortened in four safe ways:
 The operations that are left have no order, whatever the free ones did.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections.abc import Hashable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -4,8 +4,6 @@ A method gets the state, the client and the arguments of the call. It returns th
 the call cannot take effect in this state. States are hashable values.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Hashable, Iterator, Mapping, MutableMapping
 from dataclasses import dataclass
@@ -104,7 +102,7 @@ class Model:
             refuse_changing(operation.arguments, operation.call)
 
 
-_signature = cache(inspect.signature)
+_signature = cache(signature_of)
 
 
 @cache

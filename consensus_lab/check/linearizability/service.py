@@ -4,8 +4,6 @@ An operation can be any message. It is judged by the model's method of the same 
 ``add(state, by, key, amount)``, and ``TryAcquire(lock)`` by ``try_acquire(state, by, lock)``.
 """
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, is_dataclass, replace

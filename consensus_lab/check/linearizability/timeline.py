@@ -6,8 +6,6 @@
 Only the order of the moments counts, so they are spaced as the labels need. Text and SVG have the same geometry.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass, replace

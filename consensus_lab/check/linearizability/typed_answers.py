@@ -4,8 +4,6 @@ Some operations never answer with a stored value. If one of them has an answer t
 state, the file is spelled differently than we expect. That is no evidence against linearizability.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.check.linearizability.history import UNKNOWN, History, Operation

@@ -9,8 +9,6 @@ Each model asks for an order in which every read gets the latest value. The mode
 - whether all clients must share one order, or each client may have its own order of all writes and its own reads.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import permutations, product
 

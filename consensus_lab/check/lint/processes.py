@@ -1,7 +1,5 @@
 """What the source of a process must not contain: hidden inputs, shared variables, and messages that can change."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 

@@ -1,7 +1,5 @@
 """Lints recipes: the ``async def`` functions that clients run. Their subject supplies the rules."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Usage: ``python -m consensus_lab.check.lint.second_interpreter TARGET WORDS``.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import asdict

@@ -4,8 +4,6 @@ A name is resolved through the module's imports: after ``from time import monoto
 a call of ``time.monotonic``.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections import Counter

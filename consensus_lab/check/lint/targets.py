@@ -4,8 +4,6 @@ First the source is read without running it. Then each class that plays a role i
 Last it is run in two new interpreters, which iterate over sets in different orders, and their steps are compared.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import json

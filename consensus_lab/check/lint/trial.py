@@ -6,8 +6,6 @@ because Python calls them equal. Finally, two interpreters with different hash s
 `differences`).
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

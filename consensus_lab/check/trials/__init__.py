@@ -4,8 +4,6 @@ Each has a budget of work and not of time, so a slow phone comes to the same ver
 The module `plans` chooses the trials for an edit.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import suppress

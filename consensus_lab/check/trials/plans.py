@@ -5,8 +5,6 @@ breaks its promises does no harm. So an edit is also tried on the casts that the
 `edits`. These use the figure's variant of the protocol.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from dataclasses import replace
 from functools import cache

@@ -12,8 +12,6 @@ in one node. If such a change refutes the claim, whatever else it reads, then th
 The values are guesses. They are built from the field's own value and from the constants in the claim's code.
 """
 
-from __future__ import annotations
-
 import copy
 import inspect
 from collections import deque

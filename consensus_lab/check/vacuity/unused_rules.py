@@ -4,8 +4,6 @@
 student has written. So the user's methods are wrapped for a while, and those of the library stay as they are.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import wraps

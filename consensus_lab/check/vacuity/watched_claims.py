@@ -14,8 +14,6 @@ and all states together had enough different members to reach it. A comparison o
 ``one.value != other.value``, is watched by `watched_comparisons`.
 """
 
-from __future__ import annotations
-
 import ast
 import inspect
 import linecache

@@ -13,8 +13,6 @@ Many correct claims compare the same value for ever. So these comparisons are no
 A comparison with the same expression on both sides is always watched, because it is a typo.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import hashlib

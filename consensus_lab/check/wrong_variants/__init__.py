@@ -9,9 +9,6 @@ Each protocol has a module with its classes. Beside it stands a text file with t
 `story_files`). A class without the decorator is correct in the usual cast, and fails only with other parameters.
 """
 
-from __future__ import annotations
-
-import inspect
 from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
@@ -20,6 +17,7 @@ from typing import Any
 
 from consensus_lab.check.wrong_variants.story_files import UP_TO, file_of_wrong_answers, find_story, script_of
 from consensus_lab.kernel import Invariant, Process
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.plugins.catalogue import protocol as package_of
 from consensus_lab.plugins.descriptor import descriptor
@@ -150,6 +148,6 @@ def _role_of(wrong_class: type[Process], protocol: str) -> str:
 
     The parameter is named after a base class: a subclass of `Acceptor` is passed as `acceptor`.
     """
-    parameters = inspect.signature(package_of(protocol).cast).parameters
+    parameters = signature_of(package_of(protocol).cast).parameters
     base_names = [base.__name__.lower() for base in wrong_class.__mro__]
     return next(name for name in base_names if name in parameters)

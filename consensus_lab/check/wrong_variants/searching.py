@@ -1,7 +1,5 @@
 """Sets up the model checker's search that a wrong answer declares with `@wrong`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.check import Exploration, explore

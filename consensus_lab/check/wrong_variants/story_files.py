@@ -19,8 +19,6 @@ including the first such step, whose message may be named by its kind alone. The
 then in the protocol's wrong_variants.txt, and then among the scenarios of the course, such as zab/normal.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from functools import cache
 from pathlib import Path

@@ -1,7 +1,5 @@
 """``consensus-lab sweep``: many checks in parallel, of seeds, bounds, wrong answers or submissions."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection
 from itertools import product

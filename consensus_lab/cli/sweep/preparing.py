@@ -1,7 +1,5 @@
 """What ``sweep submissions`` settles with the teacher before it grades a class, and the commands that it suggests."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path

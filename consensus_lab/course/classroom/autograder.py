@@ -8,8 +8,6 @@ It rewrites the file as grading goes on, so the points earned so far survive if 
 time limit, though, a submission gets 0.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import sys

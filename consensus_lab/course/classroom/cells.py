@@ -1,7 +1,5 @@
 """Reads one cell of a class list: a name or a heading in any spelling, or a number in any language."""
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from functools import lru_cache

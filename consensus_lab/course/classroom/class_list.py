@@ -4,8 +4,6 @@ The list is a CSV file as Excel, Moodle or Canvas saves it, or a text that a tea
 Names and headings are compared after `letters` has reduced them to lowercase letters and digits.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from collections.abc import Callable, Sequence

@@ -7,8 +7,6 @@ looks like an upload by the user "HW". The guess is dropped if that uploader is 
 and the rest of the file's name has a listed student. `classroom.ownership` weighs the other evidence.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 import zipfile

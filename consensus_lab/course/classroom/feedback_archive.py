@@ -21,8 +21,6 @@ attaches it to a comment, and shows it under the upload's original name. If that
 therefore be one too, or the student could not open it. A text entry and a quiz have no upload that Canvas would accept.
 """
 
-from __future__ import annotations
-
 import hashlib
 import io
 import re

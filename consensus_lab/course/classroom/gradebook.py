@@ -13,8 +13,6 @@ Canvas would take an empty cell for a mark to delete, and Moodle would take an o
 A student's *account* is the number by which Moodle or Canvas knows the student.
 """
 
-from __future__ import annotations
-
 import csv
 import io
 import re

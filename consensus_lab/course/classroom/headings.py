@@ -1,7 +1,5 @@
 """The headings by which the columns of a class list are recognized, after `letters` has reduced them."""
 
-from __future__ import annotations
-
 from functools import lru_cache
 
 from consensus_lab.course.classroom.cells import letters

@@ -3,8 +3,6 @@
 Where a file can be read in more than one way, we either tell the teacher how we have read it, or refuse it.
 """
 
-from __future__ import annotations
-
 import codecs
 import csv
 import io

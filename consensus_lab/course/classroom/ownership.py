@@ -17,8 +17,6 @@
 If a student then has two submissions, both get a row, and `class_list.identify` gives the student neither.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -3,8 +3,6 @@
 `classroom.ownership` decides what makes a submission, and whose it is.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Callable, Collection, Iterator, Sequence

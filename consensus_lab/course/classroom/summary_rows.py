@@ -1,7 +1,5 @@
 """Tells rows such as "Total" or "Teacher: Dr. Ray" from a student in a class list. In doubt, a row is a student's."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Container
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ So we find the columns by what their cells hold. The anchor is the maximum grade
 followed by a yes or no and by dates. If the cells allow two readings, the file is not taken for a worksheet.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Tests the parts that a step has. `consensus-lab lesson check` and this project's tests use it."""
 
-from __future__ import annotations
-
 import ast
 import shutil
 import tempfile

@@ -1,7 +1,5 @@
 """Fills in the exercises that repeat a learner's earlier work, with a function that a subject's descriptor names."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress

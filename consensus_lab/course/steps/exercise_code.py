@@ -4,8 +4,6 @@
 text may be overwritten is another question, since a comment or half a rule is work too: see `steps.methods`.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import tokenize

@@ -3,8 +3,6 @@
 A student gets only `Lesson.files`. A step that needs any other file works for its author and for nobody else.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Iterator

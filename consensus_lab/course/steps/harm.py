@@ -9,9 +9,6 @@ Harm is a violated invariant, a missed goal, or a broken requirement of a recipe
 of a test's story is none of these.
 """
 
-from __future__ import annotations
-
-import inspect
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import replace
@@ -36,6 +33,7 @@ from consensus_lab.grading.loading import loadable
 from consensus_lab.grading.workbook import Workbook, writing
 from consensus_lab.kernel import Address, Cast
 from consensus_lab.kernel.cast import cast_words
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.invariant import Violation
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
@@ -217,7 +215,7 @@ def _tests_with_whole_runs(lesson: Lesson, exercise: Exercise) -> Iterator[Calla
         if not name.startswith("test_"):
             continue
         test = getattr(tests, name)
-        needs_only_the_answer = list(inspect.signature(test).parameters) == ["exercise"]
+        needs_only_the_answer = list(signature_of(test).parameters) == ["exercise"]
         if needs_only_the_answer and not WHOLE_RUN_JUDGES.isdisjoint(test.__code__.co_names):
             yield test
 

@@ -4,8 +4,6 @@ That part is the body of the exercise's class after its docstring. At first it i
 helper that the learner adds. A syntax error in the file does no harm.
 """
 
-from __future__ import annotations
-
 import ast
 import math
 import re

@@ -5,8 +5,6 @@ its classes as FILE.py:CLASS, so the joined ones are defined in a small file bes
 A project says in its tests how it is run: see `Lesson.board`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -7,8 +7,6 @@ these additional messages arrive, but only where the story holds nothing back.
 A class of messages may name its `family`, such as "read" or "write". Those of one family can stand for each other.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """Stores the settings of the screen, and the progress through the steps, in a small JSON file of the user's."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The result is a picture and never a verdict, because a rule that does nothing al
 reason, a screen shows a run without harm only after the rule has passed its tests.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 

@@ -4,8 +4,6 @@ A plain replay ends at the first step that the new rules make impossible, which 
 this one follows the story as closely as the rules allow, and then lets the run go on by itself.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from consensus_lab.board.branches import next_round

@@ -3,8 +3,6 @@
 A verdict must not wait for this, so it only reads the lesson's files. It loads neither the tests nor the model checker.
 """
 
-from __future__ import annotations
-
 import ast
 from importlib import import_module
 

@@ -3,8 +3,6 @@
 The board has the nodes of the story that the lesson's last main step replays.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.course.steps.exercise_code import ExerciseCode

@@ -1,7 +1,5 @@
 """Adds up a class's results on an assignment. Each file is graded by itself, and here each submission gets a row."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -4,8 +4,6 @@
 process, because other processes take a second to start, and several seconds on a busy machine.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Generator, Iterator, Sequence
 from contextlib import closing

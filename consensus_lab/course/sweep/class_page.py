@@ -5,8 +5,6 @@ docstrings, because that is where students sign their work. If the student's nam
 is used. The copy is graded once more, so that the message and the trace on the page belong to the copy.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import defaultdict

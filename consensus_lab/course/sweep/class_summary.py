@@ -3,8 +3,6 @@
 Names and messages may come from students, so `one_line` keeps them from adding lines of their own.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 

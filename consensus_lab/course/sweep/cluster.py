@@ -7,8 +7,6 @@ workers. It gives a batch up when that batch has killed three workers.
 Dask is imported only when it is needed. It has no type annotations, so its objects are `Any` here.
 """
 
-from __future__ import annotations
-
 import importlib
 import importlib.util
 import ipaddress

@@ -5,8 +5,6 @@ unfinished batches are repeated one at a time, to find the batch that killed it.
 times is given up and reported.
 """
 
-from __future__ import annotations
-
 import multiprocessing
 import os
 import signal

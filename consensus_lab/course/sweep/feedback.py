@@ -4,8 +4,6 @@
 reveals them. A worker words each lesson while it has the results, so nothing is graded twice.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -4,8 +4,6 @@ Each check is a function that takes the data that all items share and one item, 
 `perform`, which checks a whole batch.
 """
 
-from __future__ import annotations
-
 import gc
 import linecache
 import math

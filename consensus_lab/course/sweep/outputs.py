@@ -4,8 +4,6 @@ Each file is first written under a hidden name beside its target. Only when all 
 their real names. The results of a sweep that is not complete never take those names at all.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Writes the result of a sweep as text, JSON or CSV. A CSV file of grades begins with nbgrader's columns."""
 
-from __future__ import annotations
-
 import csv
 import io
 import json

@@ -13,8 +13,6 @@ line is an *entry* with these fields:
 A damaged line is skipped, so its student is graded again.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Runs a sweep: cuts the items into batches, gives them to an engine, and adds up the results."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field

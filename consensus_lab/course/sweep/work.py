@@ -5,8 +5,6 @@ counters, failures and rows of details. All of that is plain JSON and no code, b
 machine, where it imports its own installation of this package.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import asdict, dataclass, field
 from typing import Any

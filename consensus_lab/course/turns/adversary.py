@@ -4,8 +4,6 @@ Harm usually needs a few decisive faults with calm stretches between them, which
 produce. So a continuation consists of *episodes*. In each, a node may crash, and then some of the nodes go on alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from random import Random
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The node knows nothing about any other step. So every run that begins with these
 move must be right in all of them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import networkx

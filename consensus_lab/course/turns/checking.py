@@ -1,7 +1,5 @@
 """Tests a turn, and stores the runs of its moves. `consensus-lab lesson check` and this project's tests use it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 

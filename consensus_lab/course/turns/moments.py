@@ -1,7 +1,5 @@
 """Replays a story with the protocol's own rules up to a turn, and makes the cast in which the node plays a move."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass, fields, replace

@@ -1,7 +1,5 @@
 """Plays the stored run of a move. The verdict is computed from that run each time, so it cannot contradict the run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Prints a turn as the learner will meet it, so that its author can read every frame."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.board.slide import Slide

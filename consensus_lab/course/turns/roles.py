@@ -4,8 +4,6 @@ Most such classes are whole nodes. A protocol's descriptor may also list *inner 
 the recipe of a client, or a part such as a server's table of watches.
 """
 
-from __future__ import annotations
-
 from inspect import getmembers, iscoroutinefunction
 from typing import Protocol, runtime_checkable
 

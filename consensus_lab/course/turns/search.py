@@ -4,8 +4,6 @@ The search does not simply continue the story, in which a wrong move may be luck
 past, and so covers other runs that look the same to the node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 

@@ -7,8 +7,6 @@ favorite and plays that move's run, and after the verdict either picks another m
 Unlike a story, a built-in turn always comes from the installed release, because a lecture names none of its rounds.
 """
 
-from __future__ import annotations
-
 from typing import Literal, NamedTuple
 
 from consensus_lab.board.lectures.reading import Lecture, at_line

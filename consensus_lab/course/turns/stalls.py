@@ -1,7 +1,5 @@
 """Decides whether a run has stalled: whether it misses a goal although nothing more goes wrong."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 

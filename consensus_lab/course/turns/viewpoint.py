@@ -1,7 +1,5 @@
 """Draws the board as one node knows it: its own state, what it has heard, and the message that has just arrived."""
 
-from __future__ import annotations
-
 from collections.abc import Container
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ A copy gains an *ancestor* whenever it is packed or exported, and whenever it ta
 progress lists them, with the oldest first. `site/pages/player/lesson/ancestry.js` does the same in the browser.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable, Mapping
 

@@ -5,8 +5,6 @@ copy, and otherwise the file in the more usual place counts.** `Precedence` list
 are level, nothing is guessed: `Work.chosen` refuses them, and in a class each gets a row (`classroom.ownership`).
 """
 
-from __future__ import annotations
-
 import hashlib
 from dataclasses import dataclass, field
 from datetime import UTC, datetime

@@ -4,8 +4,6 @@ Only Python files, archives and stored progress are written, in small pieces and
 malicious zip can neither fill the memory nor write outside its folder. The course's own code stays in the zip.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

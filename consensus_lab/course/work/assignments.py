@@ -3,8 +3,6 @@
 Each of these exercises counts in full, even one that is extra credit in its lesson. No other exercise counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A student answers these one by one, so two copies may each have answers that the
 `grading.stories.questions` explains how the file stores them.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.grading.lessons import Exercise

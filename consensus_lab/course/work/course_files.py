@@ -5,8 +5,6 @@ lesson's tests, modules and wrong answers are known by their names. A solution i
 may well call their own file solution.py.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Reads the site's export, which has the browser's record of each lesson. `site/pages/player/lesson/` writes them."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from dataclasses import dataclass

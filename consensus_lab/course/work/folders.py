@@ -14,8 +14,6 @@ steps and `learn` write there. A template without answers gets a copy instead. S
 copy with answers, or for which the learner runs `learn start`. That copy then takes the template's answers.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import shutil

@@ -7,8 +7,6 @@ worked in the file. Packs, the files of a sweep and our solutions go on no list.
 A teacher's list may have hundreds of files, so nothing here reads a file unless it is asked about that one.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Iterable, Mapping, Sequence

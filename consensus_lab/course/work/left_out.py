@@ -1,7 +1,5 @@
 """Names the work on this computer that a pack does not have."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress

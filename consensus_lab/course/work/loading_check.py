@@ -3,8 +3,6 @@
 Loading needs the simulator, so this is kept apart from `progress`, which the terminal's first screen imports.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import NamedTuple
 

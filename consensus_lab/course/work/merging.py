@@ -15,8 +15,6 @@
 The caller keeps each version that is not the result, and `Merged.sentences` tells the student where.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple

@@ -1,7 +1,5 @@
 """Copies an answer into another version of its lesson, with the imports, helpers and modules that it needs."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Mapping
 from typing import NamedTuple

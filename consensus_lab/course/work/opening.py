@@ -1,7 +1,5 @@
 """Turns the argument of a command into workbooks. It is a lesson's name, or a path that `reader` can read."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from collections.abc import Callable, Collection, Iterable

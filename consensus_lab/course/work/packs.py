@@ -7,8 +7,6 @@ Version 1 has the files of one lesson. Releases before 0.9.0 read only this. Ver
 in a folder of its name. Both have a file pack.json, and may have the stored progress, which no grader reads.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import re

@@ -1,7 +1,5 @@
 """Says how far a student's file is. It all follows from `Workbook.verdicts`, which looks at the present file."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.course.steps.methods import rule_at

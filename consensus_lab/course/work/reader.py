@@ -5,8 +5,6 @@ Students hand in all sorts of things, so there may be several files for one less
 templates unless there is nothing else.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import tempfile

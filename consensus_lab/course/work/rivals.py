@@ -6,8 +6,6 @@ combined. The choice holds until one of the files changes.
 A rival is judged by its last grading, and its code is never run. The file to be handed in is judged as it is now.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -13,8 +13,6 @@ A teacher may have graded the files of a whole class. Reading answers is slow, s
 the most successful ones are read: see `_worth_reading`.
 """
 
-from __future__ import annotations
-
 import glob
 import os
 from collections.abc import Iterable, Iterator, Mapping, Sequence

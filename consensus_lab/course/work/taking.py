@@ -3,8 +3,6 @@
 `work.merging` decides which answers stay. Every other version goes to the backups, where a step's editor finds it.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from dataclasses import replace

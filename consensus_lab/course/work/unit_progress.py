@@ -8,8 +8,6 @@ The exception is a teacher's exercise that has no step in an older steps.toml. N
 the whole lesson, so it is named wherever the count is shown.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress

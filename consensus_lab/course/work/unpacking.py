@@ -1,7 +1,5 @@
 """Brings the work in a pack, a zip or an export into the student's own folders, where it can be continued."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.course.work.answers import Work

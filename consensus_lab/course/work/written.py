@@ -1,7 +1,5 @@
 """Tells written work from an untouched copy."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 `grading.originals` states which file is a lesson's template.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.grading.authoring.readiness import answered_exercises

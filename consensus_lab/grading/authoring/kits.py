@@ -4,8 +4,6 @@ Both kits contain this package, so the network is needed only for the dependenci
 does the wheel that a teacher can give to students. The autograder follows Gradescope's "Autograder Specifications".
 """
 
-from __future__ import annotations
-
 import base64
 import hashlib
 import io

@@ -5,8 +5,6 @@ wrong answer (see `wrong_answers`), unless equivalent.md says why it makes no di
 (see `is_crash`) does not count as refuted.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator

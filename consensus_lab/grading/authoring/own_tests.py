@@ -5,8 +5,6 @@ point. If they also refute our solution of an exercise, they earn nothing there.
 the exercises, as in the lesson: ``TestCountingCoordinator``.
 """
 
-from __future__ import annotations
-
 import ast
 import time
 from pathlib import Path

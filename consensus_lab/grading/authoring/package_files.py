@@ -4,8 +4,6 @@ A file of the package is copied if it is of a kind that the package has, and no 
 must also be used: either it is material of a protocol, or it is a module that a copied file imports or names.
 """
 
-from __future__ import annotations
-
 import re
 import subprocess
 from collections.abc import Iterable

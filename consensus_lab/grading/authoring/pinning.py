@@ -7,8 +7,6 @@ A library's metadata doesn't say for which Pythons it has wheels. So for a compi
 only versions that have wheels for the kit's Python, and a version that it doesn't allow is never pinned.
 """
 
-from __future__ import annotations
-
 import re
 import tomllib
 from collections.abc import Iterator

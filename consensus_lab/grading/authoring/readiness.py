@@ -1,7 +1,5 @@
 """Refuses to hand out a lesson that would give an answer away, or that would not work with the files students get."""
 
-from __future__ import annotations
-
 import re
 import tempfile
 from collections.abc import Iterable, Iterator

@@ -10,8 +10,6 @@ They come from four places:
 A change that makes no difference is listed in the lesson's equivalent.md, with the reason.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import re

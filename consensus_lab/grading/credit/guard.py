@@ -4,8 +4,6 @@
 parts, `LibraryUse` and `Refusals`, both ask `Callers` whose code is on the stack.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 from collections.abc import Callable, Collection, Iterator

@@ -5,8 +5,6 @@ then loads the submission. So the operating system itself keeps the submission a
 and the grader's process.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import subprocess

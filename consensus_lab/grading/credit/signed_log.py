@@ -6,8 +6,6 @@ submission adds or repeats is ignored. If it removes a line, such as the news th
 become invalid, because their positions no longer match.
 """
 
-from __future__ import annotations
-
 import ast
 import hmac
 import json

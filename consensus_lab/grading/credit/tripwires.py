@@ -12,8 +12,6 @@ A wrapper would not do: it can be unwrapped, it misses references that were take
 rule's code what the rule uses. A tracing function would slow down every call in every test.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

@@ -1,7 +1,5 @@
 """The picture of a generated case that has failed: one step of the judged node, or one call of the student's rule."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from pathlib import Path

@@ -9,8 +9,6 @@
 4. The state of each server at the end.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The actions in a picture: what the node did, with the wrong deeds marked, and what the failed check demands."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.grading.pictures.values import pattern_text

@@ -4,8 +4,6 @@ Variables, fields and items are looked up in memory. What a method or a property
 seen it return. Anything else stays unknown, and is not shown.
 """
 
-from __future__ import annotations
-
 import ast
 from collections import Counter, OrderedDict, defaultdict, deque
 from collections.abc import Iterable, Iterator, Mapping

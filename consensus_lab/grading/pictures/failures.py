@@ -1,7 +1,5 @@
 """Chooses the picture for a failed test."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Stores the picture of a failure beside its trace, where the screen finds it."""
 
-from __future__ import annotations
-
 import json
 import zlib
 from contextlib import suppress

@@ -5,8 +5,6 @@ that the report itself speaks of come first. After them, mistakes are likelier i
 lines that only call a helper or set a timer. The distances only choose lines, and a report never says anything of them.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Reads a student's file for `paths`: which statement stands in which line, and how it is written."""
 
-from __future__ import annotations
-
 import ast
 import io
 import tokenize

@@ -7,8 +7,6 @@ A coroutine leaves its frame at each `await`, and Python reports that like a ret
 many blocks of `PathTracer.tracing`, one for each message that its client receives.
 """
 
-from __future__ import annotations
-
 import ast
 import dis
 import inspect

@@ -5,8 +5,6 @@ We trace the last steps of the run to find it. The condition may be right, and o
 so the report states the fact and shows the values, but blames nothing.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from itertools import pairwise
 from pathlib import Path

@@ -4,8 +4,6 @@ Recording every case would make grading slow, and nearly all cases pass. So only
 twice: once to find the moment that matters, and once to read the state around that moment.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext, suppress

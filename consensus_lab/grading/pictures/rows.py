@@ -1,7 +1,5 @@
 """Puts the states of the three panels side by side: what has vanished is struck out, and long rows are abridged."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from itertools import groupby, zip_longest

@@ -1,7 +1,5 @@
 """The picture of a failing run of several nodes. Its rows are read from the protocol's own board."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 The student has designed the server, so the rows use the student's own names for its fields.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Sequence

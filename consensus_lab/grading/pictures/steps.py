@@ -4,8 +4,6 @@ The text of a counterexample has one line for each step, so it abbreviates. A pi
 every field.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Any

@@ -5,8 +5,6 @@ by registering with `usual_fields`, `own_rows`, `shown_part`, `text_of_value`, `
 does with `short`.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections import deque

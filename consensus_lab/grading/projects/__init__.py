@@ -13,8 +13,6 @@ command, so `learn`, `grade`, the kits and the site need to know little about pr
 Begin with `runs`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, overload
 

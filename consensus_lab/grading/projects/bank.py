@@ -3,8 +3,6 @@
 Each of them can be written into a folder and graded like a student's submission (see `hand_in`).
 """
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

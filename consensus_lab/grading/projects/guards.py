@@ -11,8 +11,6 @@ catch the error, and the fuzzer may misread a rule that cannot be repeated.
 State that the servers share, or that cannot be copied, makes the runs meaningless. Such a stage is not judged.
 """
 
-from __future__ import annotations
-
 import ast
 import io
 import math

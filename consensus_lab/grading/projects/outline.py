@@ -1,7 +1,5 @@
 """Reads what the tests of a project declare. It parses their source, because listing the lessons must import none."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ As shipped it must earn no point. Each solution must pass every required stage, 
 at least one solution. Each known bug must be refuted by the stage that it names, and not by a mere crash.
 """
 
-from __future__ import annotations
-
 import tempfile
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor

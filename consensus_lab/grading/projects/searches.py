@@ -5,8 +5,6 @@ search finds both, because its timers may fire at any time. For the same reason 
 whose timers always fire too early is allowed to make no progress.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, NoReturn
 

@@ -4,8 +4,6 @@ While a student works, the file of a used lesson is in that lesson's folder, bes
 submission has no such folders. There the file lies beside exercise.py under any name, and is recognized by its code.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from fnmatch import fnmatchcase
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Describes an error that a student's rule has raised, and names its likely cause, such as a misspelled rule."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from difflib import get_close_matches
 from pathlib import Path

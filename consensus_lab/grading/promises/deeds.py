@@ -3,8 +3,6 @@
 Both the sentence of a failure and its picture are made from this comparison. It never decides a verdict.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Lets hypothesis draw cases, with settings under which the same file gets the same cases everywhere."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress

@@ -12,8 +12,6 @@ of which only some fields are fixed. A demand in plain words is quickest to writ
 Wherever a message, a record or a decision is expected, a class or a tuple of classes stands for any of its instances.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal, NamedTuple
 

@@ -8,11 +8,9 @@ is played again, and after each step the field gets the value that the library's
 blamed only if the case then passes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Container, Sequence
 from dataclasses import fields, is_dataclass
-from inspect import getattr_static, getmembers_static, isfunction
+from inspect import Signature, getattr_static, getmembers_static, isfunction
 from typing import Any, NamedTuple
 
 from consensus_lab.grading.difference_from_library import library_class
@@ -22,6 +20,7 @@ from consensus_lab.grading.promises.single_node import SingleNode, are_brief, sh
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.failure import reached
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.python_errors import followed
 from consensus_lab.language.sentences import tr
 
@@ -75,7 +74,7 @@ def _rules_that_change_state(student_class: type, library_process: type) -> list
     rules = []
     for name, library_rule in getmembers_static(library_process, isfunction):
         own_rule = getattr_static(student_class, name)
-        returns_nothing = library_rule.__annotations__.get("return") in (None, "None")
+        returns_nothing = signature_of(library_rule).return_annotation in ("None", Signature.empty)
         if own_rule is not library_rule and returns_nothing and not name.startswith("__"):
             rules.append(OverriddenRule(own_rule, library_rule))
     return rules

@@ -39,8 +39,6 @@ Nothing is written to disk, and no clock is read. A case costs about a milliseco
 unless it is among the `recorded_cases`.
 """
 
-from __future__ import annotations
-
 import random
 import sys
 from collections import deque

@@ -4,8 +4,6 @@ Without `await`, a call returns an object that stands for the unfinished request
 await it later. So we follow the result, and report the call only if nothing can ever await it.
 """
 
-from __future__ import annotations
-
 import ast
 import builtins
 from collections.abc import Iterator, Sequence

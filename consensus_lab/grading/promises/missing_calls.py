@@ -7,8 +7,6 @@ only if the case then gets further. Even so, it is stated as a fact only if the 
 and is otherwise put as a question. A `SubjectCase` gives its own advice.
 """
 
-from __future__ import annotations
-
 import ast
 import sys
 from collections.abc import Callable, Container, Iterator
@@ -17,7 +15,7 @@ from copy import copy
 from dataclasses import dataclass, field, is_dataclass, replace
 from difflib import get_close_matches
 from functools import partial
-from inspect import iscoroutinefunction, isfunction, signature
+from inspect import iscoroutinefunction, isfunction
 from itertools import pairwise
 from pathlib import Path
 from traceback import walk_stack, walk_tb
@@ -36,6 +34,7 @@ from consensus_lab.grading.promises.missing_awaits import missing_awaits
 from consensus_lab.grading.runner.probes import TraceFunction, tracing
 from consensus_lab.kernel import Cast, Context, Process
 from consensus_lab.kernel.context import Decide, Effect, Force, Send, SetTimer, TimeLimit
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.kernel.python_errors import advice_on
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.script import ScriptError
@@ -228,7 +227,7 @@ def _with_function_passed(call: ast.Call, code: ast.AST, loaded: ModuleType) -> 
         function = getattr(loaded, ast.unparse(outer.func), None)
         if not isfunction(function):
             continue
-        match list(signature(function).parameters.values()):
+        match list(signature_of(function).parameters.values()):
             case [first, second, *_] if "Callable" in str(first.annotation) and second.kind is second.VAR_POSITIONAL:
                 arguments = [call.func, *call.args, *outer.args[1:]]
                 return ast.unparse(ast.Call(outer.func, arguments, [*call.keywords, *outer.keywords]))

@@ -8,8 +8,6 @@ Most pools are lists, from which one choice takes a value. That is several times
 parts, and needs none of the tables that hypothesis would compute for any text.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import product
 from typing import Any

@@ -14,8 +14,6 @@ line for each case. There, ``2/5`` means that index 2 was drawn from 5 options, 
 the case at this point for being too long. tests/grading/test_recorded_cases.py writes these files.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from types import FunctionType

@@ -1,7 +1,5 @@
 """The plain values of `pools`, for the requirements that only `pick`. Importing them does not load hypothesis."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import product
 

@@ -16,8 +16,6 @@ fails, the same steps are played with stand-ins for the other nodes, and the scr
 Messages, records, timers and processes have the type `Any` here, because each protocol defines its own classes.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """One generated case: what a requirement says about it, and the message if it fails. `judge` shows how it is used."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress

@@ -14,8 +14,6 @@ as an entry point, so no other run of pytest ever meets it. This module has the 
 Begin with `submission` and `ledger`.
 """
 
-from __future__ import annotations
-
 import gc
 
 from consensus_lab.grading.pytest_plugin.libraries import require_libraries

@@ -3,8 +3,6 @@
 pytest asks for one result after another, and may stop at any of them. The grader goes on by itself in the meantime.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor, wait

@@ -7,8 +7,6 @@ what a user types at its prompt ends the run: a rule that calls `pytest.exit` it
 Code that repeats a run must do so under `breakpoints()` or `unnoticed()`, where the debugger never stops.
 """
 
-from __future__ import annotations
-
 import pdb
 import signal
 import sys

@@ -4,8 +4,6 @@ That process and pytest's own import much the same modules, which takes each of 
 early start they do so side by side, on any system. This module therefore imports almost nothing.
 """
 
-from __future__ import annotations
-
 import atexit
 import sys
 from contextlib import ExitStack, suppress

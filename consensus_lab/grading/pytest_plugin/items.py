@@ -1,7 +1,5 @@
 """Reads what the grader needs to know from a collected test, which pytest calls an item."""
 
-from __future__ import annotations
-
 import re
 import zlib
 

@@ -1,7 +1,5 @@
 """Time limits and points, which apply both under `consensus-lab grade` and under plain pytest."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable, Generator, Iterator
 from contextlib import contextmanager

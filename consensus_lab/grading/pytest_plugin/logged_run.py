@@ -1,7 +1,5 @@
 """Writes the signed log of a run of pytest, from which `consensus-lab grade` makes its report."""
 
-from __future__ import annotations
-
 import sys
 import traceback
 from collections import Counter

@@ -10,8 +10,6 @@ The failures of further exercises that the student has not touched are reported 
 A debugger cannot follow into another process. So under a debugger all tests run here, and the summary says so.
 """
 
-from __future__ import annotations
-
 import gc
 import re
 from collections import defaultdict

@@ -5,8 +5,6 @@ later stage. A word that is not the whole name of an exercise keeps its usual me
 tests of other files.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Loads the student's file within a time limit, and gives a test its classes as attributes."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import cache

@@ -6,8 +6,6 @@ unknown. The test is then run once more, and if the same happens again, it count
 fails while the grader's own files can't be written.
 """
 
-from __future__ import annotations
-
 import math
 import re
 import secrets

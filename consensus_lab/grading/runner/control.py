@@ -10,8 +10,6 @@ library's own rules. If the library has none either, as in a project, the contro
 before a rule runs.
 """
 
-from __future__ import annotations
-
 import builtins
 import re
 import traceback

@@ -1,7 +1,5 @@
 """Reads the log of the tests: which tests exist, which ones began, and their results."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace

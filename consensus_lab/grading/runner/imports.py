@@ -8,8 +8,6 @@ and the second of its last change, so it would miss a second save within one sec
 hidden tests away.
 """
 
-from __future__ import annotations
-
 import ast
 import atexit
 import gc

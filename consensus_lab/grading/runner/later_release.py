@@ -5,8 +5,6 @@ which that copy lacks can't be loaded, however right it is. **Such an exercise i
 graded.** A misspelled import looks just the same, so the message names both causes.
 """
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

@@ -5,8 +5,6 @@ imported the rest of the grader. Each of the two processes needs some tenths of 
 do them side by side.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

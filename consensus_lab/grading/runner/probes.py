@@ -4,8 +4,6 @@ Each probe runs once, before a submission is loaded, so a submission cannot make
 that rely on it are not judged.
 """
 
-from __future__ import annotations
-
 import platform
 import sys
 import traceback

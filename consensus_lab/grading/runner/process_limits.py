@@ -8,8 +8,6 @@
 - In a browser the worker limits the memory, and the page ends a worker that is stuck.
 """
 
-from __future__ import annotations
-
 import faulthandler
 import signal
 import sys

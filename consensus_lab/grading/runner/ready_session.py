@@ -8,8 +8,6 @@ memory. No test has run at that point, and no file of a student has been read.
 first half fails, or if a grading differs from what was prepared, `run_pytest` uses `pytest.main` instead.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 import traceback

@@ -4,8 +4,6 @@ Every stage has a process of its own, however many run at a time. So no stage ca
 the verdicts don't depend on the number of cores.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait

@@ -4,8 +4,6 @@ That happens if a file in an old encoding has a name such as ``côté``, or a Ch
 backslash. The answer may well be right, so **the tests that it does not pass are not judged.**
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

@@ -13,8 +13,6 @@ Windows has no fork, and on macOS it is not safe. There a spare process does the
 single run itself. Then the next spare is started.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

@@ -12,8 +12,6 @@ line. Its header has the texts for the student:
 How a story really ends is written nowhere: it is found by playing it.
 """
 
-from __future__ import annotations
-
 from collections import UserDict
 from functools import cached_property
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Makes a game of an adversary exercise from a wrong variant. The game begins where that variant's search begins."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from consensus_lab.check.claims import Always

@@ -12,8 +12,6 @@ the student's own code: it is graded like every rule, and never rewritten. The s
 on a lesson's page are kept in the same way, by ``game.name``.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import sys

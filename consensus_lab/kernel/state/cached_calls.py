@@ -7,8 +7,6 @@ Python has no interface for that. Only the garbage collector reveals what a cach
 to call it.
 """
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Callable, Sequence
 from functools import lru_cache

@@ -5,8 +5,6 @@ what can change. Immutable values, such as messages and records, are shared by t
 that has two names is copied once, so that it has both names in the copy, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import FunctionType
 from typing import Any

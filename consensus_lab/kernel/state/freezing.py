@@ -10,8 +10,6 @@ records them only inside other kinds of objects.
 Every new step of a node is frozen, so this is written for speed.
 """
 
-from __future__ import annotations
-
 from collections import Counter, OrderedDict
 from collections.abc import Callable, Collection, Hashable, Sized
 from dataclasses import fields, is_dataclass

@@ -9,8 +9,6 @@ The library's own classes get some shortcuts, because our tests hold them to str
 that has no default, never keep one container in two fields, and never depend on the order of a dict's keys.
 """
 
-from __future__ import annotations
-
 import builtins
 import gc
 import sys

@@ -5,8 +5,6 @@ to all of its nodes. A copy of a process keeps referring to such an object, as i
 only while the object stays as it is, so `kernel.state.freezing` refuses one that has changed.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Hashable, Iterator, Mapping
 from dataclasses import dataclass, fields, is_dataclass

@@ -12,8 +12,6 @@ numbered from 1. The number 0 stands for no step, or for the start of a node, wh
 | `stalls` | the reason why a run makes no progress |
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ An *answer* is a decision on which the outside world relies, such as Commit. Eac
 suspects.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import chain
 

@@ -4,8 +4,6 @@ Both clues test their guess with an experiment: they undo the loss, and play the
 fails, the loss was not the cause.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace

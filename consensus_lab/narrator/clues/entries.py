@@ -5,8 +5,6 @@ entry is on a majority of the disks, stays there, and reaches every later leader
 these three fails. `entry` is the one that was delivered first, and `rival` the other.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.clues import Suspect, Suspects

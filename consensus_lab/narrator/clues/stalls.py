@@ -4,8 +4,6 @@
 names no node. A server *delivers* an entry of its log when it hands the committed entry to the application.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Sequence
 from itertools import chain, pairwise

@@ -4,8 +4,6 @@ A *term* is the number of a period of leadership, whatever the user's protocol c
 one by their names.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection
 from typing import Any

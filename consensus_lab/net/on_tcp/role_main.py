@@ -4,8 +4,6 @@ It reports events on standard output as JSON lines (`net.events`), and errors on
 stops on SIGTERM, on SIGINT, and when its standard input closes, so it never outlives the process that started it.
 """
 
-from __future__ import annotations
-
 import argparse
 import io
 import sys

@@ -8,8 +8,6 @@ Windows changes the line ends of a file unless it is opened as binary, syncs onl
 renames nor deletes a file that anybody has open. All functions here raise OSError.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import time

@@ -4,8 +4,6 @@ Windows' usual loop closes a listening socket when a caller resets its connectio
 has no `add_reader`. So servers run on the loop with a selector there, as they do elsewhere.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import gc

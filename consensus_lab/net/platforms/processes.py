@@ -4,8 +4,6 @@ A child ends when its standard input does. That works on every system, needs no 
 is killed.
 """
 
-from __future__ import annotations
-
 import os
 import select
 import signal

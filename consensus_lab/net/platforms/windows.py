@@ -3,8 +3,6 @@
 The constants have the names of Microsoft's documentation. This module can be imported on any system.
 """
 
-from __future__ import annotations
-
 import ctypes
 import os
 import struct

@@ -4,8 +4,6 @@ It shows whether each server is willing to commit, what its disk holds, and what
 decided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.kernel import View

@@ -3,8 +3,6 @@
 Its servers s1, s2 ... all have the same class, and s1 receives the client's request.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, ClassVar

@@ -4,8 +4,6 @@ They must work for any user's server. So they read only the decisions and whethe
 is empty, and never a field of a process or the contents of a record.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View, ever_written, invariant
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.atomic_commit.messages import Abort, Commit

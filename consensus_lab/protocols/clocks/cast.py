@@ -1,7 +1,5 @@
 """Makes the cast: three replicas of one account."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast, Links
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.clocks.invariants import EVENTUALLY, INVARIANTS

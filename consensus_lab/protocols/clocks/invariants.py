@@ -1,7 +1,5 @@
 """The clock condition, and the invariant and the goal of a replicated state machine."""
 
-from __future__ import annotations
-
 from itertools import combinations
 
 from consensus_lab.kernel import Address, View, invariant

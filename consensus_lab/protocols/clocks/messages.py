@@ -1,7 +1,5 @@
 """The two commands of an account, and the messages between its replicas."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, message
 from consensus_lab.presentation.labels import worded_in
 

@@ -1,7 +1,5 @@
 """Makes the cast: two copies of one value, which prefer consistency or availability."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.copies.copy import AvailableCopy, ConsistentCopy, Copy

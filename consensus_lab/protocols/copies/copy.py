@@ -3,8 +3,6 @@
 Both keep a version of the value on disk, and the newer version wins.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Process, Recovered, upon

@@ -4,8 +4,6 @@ Consistent copies must never return a stale value, and must answer or refuse eve
 client in the end. Available copies must only hold the same value in the end.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 
 from consensus_lab.kernel import Address, View, invariant

@@ -1,7 +1,5 @@
 """The messages, records and timers of a value with two copies."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, message
 from consensus_lab.presentation.labels import worded_in
 

@@ -11,8 +11,6 @@ a newer notification also replaces one that still waits to be sent. Here both ar
 the newer one last.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 

@@ -7,8 +7,6 @@ leaders find enough followers. This is why ZAB asks a quorum again before the le
 proposes anything.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View, invariant, summary
 from consensus_lab.protocols.election.elector import SETTLED
 from consensus_lab.protocols.election.messages import NOBODY, State, Vote, address_of

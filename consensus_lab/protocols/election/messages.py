@@ -4,8 +4,6 @@ The names are those of Apache ZooKeeper. There, ZAB runs after an election. Here
 simple messages take its place: Follow, Welcome and Closed. Nothing is written to disk.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

@@ -10,8 +10,6 @@ A learner numbers its connections, and ignores messages of earlier ones. In ZooK
 TCP does that.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Context, Disconnected, Recovered, Start, upon

@@ -5,8 +5,6 @@ run ends when a leader is elected. But a pause or a partition breaks no connecti
 only missing pings show it. So they are added when a user branches off from a story.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, message, upon

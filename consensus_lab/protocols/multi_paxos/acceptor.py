@@ -2,8 +2,6 @@
 each slot.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

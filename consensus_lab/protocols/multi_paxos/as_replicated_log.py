@@ -6,8 +6,6 @@ after a restart of all servers, the leader would have to propose the whole log a
 That takes longer than the other servers wait for a leader.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -2,8 +2,6 @@
 store, and clients c1 ...
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from itertools import cycle

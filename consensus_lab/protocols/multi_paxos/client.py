@@ -1,7 +1,5 @@
 """A client numbers its requests, and sends each one again until it is answered."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -6,8 +6,6 @@ single key, whose value is the state that the application has offered with `Comp
 A snapshot is one message, however large it is. The network sends it in parts.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Recovered, upon

@@ -4,8 +4,6 @@ It is deterministic, as Lamport, Paxos Made Simple (2001), section 3 requires of
 machine. The same operation on the same store has the same result on every replica.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel import message

@@ -4,8 +4,6 @@ The same server is also an acceptor and a replica. It promises to itself first, 
 for its own proposals, and begins where its own log ends.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field

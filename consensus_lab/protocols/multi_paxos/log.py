@@ -10,8 +10,6 @@ log alone, is equal on all replicas, and is in every snapshot. Its name is from 
 and Cowling, Viewstamped Replication Revisited (2012), section 4.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Process

@@ -7,8 +7,6 @@ data, these copies slow down the very server that was already too slow. This ser
 sends a command again only if it is lost, which FIFO links let it find out.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Disconnected, message, upon

@@ -6,8 +6,6 @@ Moderately Complex (2015), for the terms slot, command and decision. Ballot and 
 those of single-decree Paxos.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any
 

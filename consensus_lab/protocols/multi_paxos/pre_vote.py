@@ -9,8 +9,6 @@ Somebody can always lead: in any quorum, one server has applied the most. If tha
 does not try, because it still hears a leader, the others catch up from it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, message, upon

@@ -7,8 +7,6 @@ But then a quorum has promised a higher ballot to another leader, and does not c
 this one.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

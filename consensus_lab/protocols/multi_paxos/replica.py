@@ -2,8 +2,6 @@
 for those that it missed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

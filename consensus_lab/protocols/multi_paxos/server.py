@@ -2,8 +2,6 @@
 serves clients.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import ClassVar
 

@@ -11,8 +11,6 @@ grant begins later, when the question arrives, and lasts longer, for GRANT secon
 the lease ends first, unless that server's clock is GRANT / LEASE times as fast or more.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Recovered, upon

@@ -1,7 +1,5 @@
 """An acceptor keeps one promise and one vote. It sends neither before it is on disk."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

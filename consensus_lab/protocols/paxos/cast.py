@@ -2,8 +2,6 @@
 all three, and its costs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import NamedTuple
 

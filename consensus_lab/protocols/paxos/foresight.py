@@ -2,8 +2,6 @@
 understands the rules.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Send, message

@@ -4,8 +4,6 @@ Lamport, The Part-Time Parliament (1998), and Paxos Made Simple (2001). A propos
 number and a value. The number is called a ballot here, as in the first paper.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import Any, NamedTuple
 

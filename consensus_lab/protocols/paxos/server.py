@@ -1,7 +1,5 @@
 """A server: proposer, acceptor and learner in one process, as Paxos is usually run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cache

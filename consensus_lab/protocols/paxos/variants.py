@@ -9,8 +9,6 @@ both, because a timeout is drawn from a range. Two distinguished proposers at th
 time do no harm.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, upon

@@ -5,8 +5,6 @@ timeout, and the second of them has a bug, too. The chapter shows how to find th
 so no comment here gives them away.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.ping.caller import ANSWER_WITHIN, Caller
 from consensus_lab.protocols.ping.messages import (

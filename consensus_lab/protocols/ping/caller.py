@@ -1,7 +1,5 @@
 """The caller sends one request to the server, and reports the result to its client."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Process, upon

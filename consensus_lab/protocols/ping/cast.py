@@ -1,7 +1,5 @@
 """Makes the cast: a caller and a server."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import non_defaults
 from consensus_lab.protocols.ping.caller import Caller

@@ -4,8 +4,6 @@ No invariant is about the result `Unknown`, because after it the seat may or may
 booked.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus_lab.kernel import View, ever_written, invariant

@@ -1,7 +1,5 @@
 """The messages, records and timers of ping. A theater's server books seats."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import message
 from consensus_lab.presentation.labels import worded_in
 

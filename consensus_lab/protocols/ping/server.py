@@ -3,8 +3,6 @@
 It may receive the same request twice, because a network may duplicate a message.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Process, upon

@@ -4,8 +4,6 @@ The cast has the servers s1, s2 and so on, and the clients c1, c2 and so on, whi
 submit commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from functools import cache

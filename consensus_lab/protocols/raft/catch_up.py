@@ -9,8 +9,6 @@ the newcomer has all that the leader had at the round's beginning. If that has t
 less than an election timeout, little can be left, and the leader appends the change.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, upon

@@ -8,8 +8,6 @@ This changes nothing that Raft's safety rests on, because a leader may stop lead
 any time, as it does when it crashes.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, upon

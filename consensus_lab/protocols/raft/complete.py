@@ -1,7 +1,5 @@
 """Raft with the additions that a service on real machines needs."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context

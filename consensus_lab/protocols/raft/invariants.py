@@ -5,8 +5,6 @@ announces. Each check returns None if it holds, and otherwise a sentence that sa
 violates it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 from typing import Any, cast

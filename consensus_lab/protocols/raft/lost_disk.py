@@ -18,8 +18,6 @@ this server has caught up. It also needs FIFO links, on which no answer from bef
 loss can arrive after it.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -7,8 +7,6 @@ committed or not. Here a new server counts at once. That is safe, but it can sto
 cluster, so `catch_up` adds a step before it.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, Context, upon
 from consensus_lab.protocols.raft.messages import (
     AddServer,

@@ -7,8 +7,6 @@ messages as any replicated log: a command comes in as `Submit`, and is applied a
 `Deliver`.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from consensus_lab.kernel import Address, message

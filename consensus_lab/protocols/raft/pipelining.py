@@ -11,8 +11,6 @@ entries. So after a refusal the leader only *probes*: it sends no entries until 
 follower confirms a place where the two logs agree.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Context

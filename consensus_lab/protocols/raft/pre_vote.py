@@ -11,8 +11,6 @@ The followers that it still reaches stay loyal, and can keep the others from ele
 new one.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, upon

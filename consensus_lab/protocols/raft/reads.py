@@ -9,8 +9,6 @@ index of that moment. Here a server applies each entry as it commits it, so ther
 nothing more to wait for.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Context, upon

@@ -6,8 +6,6 @@ them: the state, the rules for all servers, an election, and then the way of an 
 from the leader to a follower and back.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, ClassVar

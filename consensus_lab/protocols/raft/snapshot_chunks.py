@@ -5,8 +5,6 @@ answered. Its heartbeats to that follower are empty chunks. They repeat the numb
 the last real chunk, so their answer makes the leader go on if that chunk was lost.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 
 from consensus_lab.kernel import Address, Context, upon

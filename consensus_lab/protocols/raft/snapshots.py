@@ -6,8 +6,6 @@ into a snapshot, so snapshots never conflict. But a leader may have discarded an
 that a follower still needs, and then it sends its snapshot.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

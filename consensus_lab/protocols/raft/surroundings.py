@@ -4,8 +4,6 @@ It adds a state machine, a history for the invariants, and a source of requests.
 depends on any of them. The commands and their clients are those of any replicated log.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, ClassVar

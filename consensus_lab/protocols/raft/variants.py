@@ -2,8 +2,6 @@
 shows why. "Against" in a docstring names the passage that the variant violates.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

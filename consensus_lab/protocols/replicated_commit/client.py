@@ -1,7 +1,5 @@
 """A client of the bank."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

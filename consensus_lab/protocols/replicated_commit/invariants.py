@@ -1,7 +1,5 @@
 """What the bank promises. The checks read only what servers and clients announce."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View, invariant
 from consensus_lab.kernel.client import answers
 from consensus_lab.protocols.replicated_commit.messages import (

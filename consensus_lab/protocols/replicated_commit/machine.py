@@ -1,7 +1,5 @@
 """What the state machines of the coordinator and of a shard have in common."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The state machine of the coordinator's group, which runs every transaction."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The operations of the bank, and the messages between its groups."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel import Address, client, message

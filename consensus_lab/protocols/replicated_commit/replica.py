@@ -6,8 +6,6 @@ the messages that result. To the state machine, a change of leader only looks li
 network that loses or repeats a message.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache

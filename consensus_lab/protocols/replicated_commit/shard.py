@@ -1,7 +1,5 @@
 """The state machine of a participant's group, which keeps one account."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

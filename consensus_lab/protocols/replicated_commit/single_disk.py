@@ -1,7 +1,5 @@
 """The log of a group that has only one server."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Process, Recovered, upon

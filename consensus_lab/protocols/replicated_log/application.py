@@ -12,8 +12,6 @@ Its state is simply the commands so far, as in ``b"a1 - b1"``, so an invariant c
 whether a snapshot is right.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from functools import cache

@@ -4,8 +4,6 @@ It knows nothing of the protocol. It reads the deliveries from the announcements
 finds the entries and the snapshot among a server's fields by their shape.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 
 from consensus_lab.kernel import CLIENT, Address, View

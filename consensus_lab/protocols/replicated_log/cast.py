@@ -3,8 +3,6 @@
 It has servers s1, s2 ... of one class, and clients c1, c2 ... that submit commands.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, ClassVar

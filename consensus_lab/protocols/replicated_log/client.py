@@ -2,8 +2,6 @@
 until one is confirmed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import lru_cache
 

@@ -5,8 +5,6 @@ whether they lead. Each check returns None if it holds, and otherwise a sentence
 says what violates it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from operator import is_

@@ -5,8 +5,6 @@ A log is a `Process` with its own messages, records and timers. It is made as
 needs. `Compact` and `Install` are for logs with snapshots.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import message
 from consensus_lab.kernel.display import brief
 from consensus_lab.presentation.labels import worded_in

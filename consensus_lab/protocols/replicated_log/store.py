@@ -6,8 +6,6 @@ one journal, but their fields and rules cannot get in each other's way.
 `teaching.store_cast` adds the clients and the check of linearizability.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote, unquote

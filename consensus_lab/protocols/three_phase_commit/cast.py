@@ -1,7 +1,5 @@
 """The cast of three-phase commit, its variants, and their costs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 from typing import Any

@@ -4,8 +4,6 @@ It asks for votes, tells all participants that all have voted yes, and only then
 commits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any

@@ -8,8 +8,6 @@ splits, this rule fails first, and then AC1, which says that all decisions are e
 The variant with quorums gives up NONBLOCKING, and keeps the others in a partition.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View, ever_written, invariant
 from consensus_lab.kernel.notation import render
 from consensus_lab.protocols.reading import first_decision, running

@@ -5,8 +5,6 @@ section 7.5. The phases have the names that most courses use: canCommit, preComm
 doCommit. The name of a transaction is used only once.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from consensus_lab.kernel import message

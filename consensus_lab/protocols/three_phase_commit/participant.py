@@ -3,8 +3,6 @@
 It votes as in two-phase commit, learns that all have voted yes, and only then commits.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, ClassVar

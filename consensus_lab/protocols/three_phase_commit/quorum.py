@@ -10,8 +10,6 @@ has none. He also elects one backup for each side of a partition, which saves me
 Safety does not depend on that, so here every participant that times out is a backup.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any

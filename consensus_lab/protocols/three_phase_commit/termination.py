@@ -7,8 +7,6 @@ participant sees which others are up. A candidate asks those before it, and take
 silence for a crash. So a partition leads to two backups.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from consensus_lab.kernel import Address, Context, upon

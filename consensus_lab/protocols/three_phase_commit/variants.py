@@ -7,8 +7,6 @@ abort unless all acknowledge PreCommit, while a participant that has PreCommit s
 commits when it hears nothing more. One crash is enough to split the decision.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any, ClassVar
 

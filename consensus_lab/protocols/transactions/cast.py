@@ -1,7 +1,5 @@
 """Makes the cast: a store, and two clients with a transaction each."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
 from consensus_lab.protocols.transactions.client import PROGRAMS, Client

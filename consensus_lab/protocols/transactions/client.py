@@ -3,8 +3,6 @@
 It sends each statement only when the store has answered the one before.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Address, Context, Disconnected, Process, upon

@@ -4,8 +4,6 @@ The first invariant is atomicity and durability. The next three forbid the anoma
 which SQL defines its isolation levels, and the last one forbids the lost update.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import combinations
 

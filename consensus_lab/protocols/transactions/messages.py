@@ -1,7 +1,5 @@
 """The statements of a transaction and their answers, with one record and one timer."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import message
 from consensus_lab.presentation.labels import worded_in
 

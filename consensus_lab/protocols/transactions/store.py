@@ -3,8 +3,6 @@
 A statement waits while another transaction holds a conflicting lock.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from enum import IntEnum
 

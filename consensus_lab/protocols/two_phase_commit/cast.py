@@ -1,7 +1,5 @@
 """The cast of two-phase commit, its variants, and their costs."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ not help if all participants that are up are in doubt. Bernstein, Hadzilacos and
 (1987), section 7.4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

@@ -4,8 +4,6 @@ It asks for votes, writes its decision to disk, and sends the decision until all
 participants have acknowledged it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import ClassVar

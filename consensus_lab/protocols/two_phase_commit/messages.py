@@ -5,8 +5,6 @@ Hadzilacos, Goodman (1987), section 7.4. The name of a transaction is used only 
 coordinator that has forgotten a transaction must not be asked to begin it again.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 
 from consensus_lab.kernel import message

@@ -3,8 +3,6 @@
 It is wrong, because nobody asks whether all participants can commit.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context, upon
 from consensus_lab.protocols.two_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.two_phase_commit.messages import (

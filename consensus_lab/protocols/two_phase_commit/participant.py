@@ -4,8 +4,6 @@ It locks its resource, writes undo and redo to disk, votes yes, and waits for th
 decision.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any, ClassVar

@@ -5,8 +5,6 @@ Obermarck, Transaction Management in the R* Distributed Database Management Syst
 (1986), sections 3 and 4. The third survives the crash of a coordinator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any

@@ -1,7 +1,5 @@
 """Three kinds of acceptor. Each writes a vote to disk before it answers."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Process, upon

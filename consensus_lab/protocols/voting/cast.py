@@ -1,7 +1,5 @@
 """Makes the cast: proposers that each want a value, and acceptors of one kind."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless
 from consensus_lab.protocols.paxos.proposer import Proposer as PaxosProposer

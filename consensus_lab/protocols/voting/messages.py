@@ -1,7 +1,5 @@
 """The messages, the record and the timer of a vote in one phase."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import message
 from consensus_lab.presentation.labels import shown, worded_in
 

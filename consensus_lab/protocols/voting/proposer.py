@@ -1,7 +1,5 @@
 """A proposer without a phase 1: it sends its client's value, and counts the votes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -9,8 +9,6 @@ This module has three applications: a counter, a map, and a list of what was don
 ZooKeeper's tree of nodes is another one.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import Any, ClassVar, NamedTuple, Protocol

@@ -2,8 +2,6 @@
 delivers what is committed.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, upon

@@ -6,8 +6,6 @@ Code that changes the history also forces a record that says so. A history does 
 which transactions are committed; the leader says that.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ Then it serves clients, which the module `primary` describes. A message that is 
 `eager` leaves at once, without waiting for the sender's own disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 

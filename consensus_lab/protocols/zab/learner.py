@@ -5,8 +5,6 @@ A learner only accepts messages of its leader on the present connection. All tha
 sends waits for its own disk.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

@@ -5,8 +5,6 @@ There are four ways: DIFF, TRUNC, TRUNC with proposals, and SNAP. The last zxid 
 learner's log and the leader's recent transactions decide.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 from enum import Enum

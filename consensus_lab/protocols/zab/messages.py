@@ -6,8 +6,6 @@ LearnerHandler. Bytes of a packet that are missing here are constants (a protoco
 version) or belong to the application (the time and digest of a transaction).
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from enum import Enum
 from typing import Any, ClassVar

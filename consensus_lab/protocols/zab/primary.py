@@ -7,8 +7,6 @@ primary sends itself an ACK for each proposal, like any follower. `leader` says 
 leader is established.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
 from typing import Any

@@ -17,8 +17,6 @@ other one. It overrides no rule that a lesson asks for, because a student's vers
 that rule would replace the override. It extends the rule's caller instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any

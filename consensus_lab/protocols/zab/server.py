@@ -4,8 +4,6 @@ disk, and clients.
 The role decides what happens to a request (`submit`), and `give_up` ends the role.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A `Player` names the protocol's three nodes, its leader, a request, and the deci
 protocol solves the same task: at the end, its nodes should know how the request was decided.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The result of a comparison: a row for each protocol with who decided what, who is blocked, and the cost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

@@ -10,8 +10,6 @@
 The actions are those of `BEATS`; ``#`` starts a comment. A `Player` says who leads and what deciding is.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Callable

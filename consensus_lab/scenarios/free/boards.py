@@ -3,8 +3,6 @@
 A *free board* is a cast (a set of nodes) without a script, on which the viewer chooses what happens.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Collection

@@ -5,8 +5,6 @@ again from the start of the new cast, and each must have the same effects as bef
 protocol, which a scenario file can repeat, and the pictures of the earlier rounds stay true.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import product

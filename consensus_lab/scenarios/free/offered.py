@@ -1,7 +1,5 @@
 """The experiments that the menu "What if …?" offers besides faults, and how a protocol adds experiments of its own."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 

@@ -5,8 +5,6 @@ user's own, also accepts a message that is written out as in a scenario: ``Propo
 must be a request that a client could make; see `written_requests.py`.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -4,8 +4,6 @@ A protocol is correct only for the requests that its clients can make. A text wh
 that was used before, or a forged reply would make it look wrong. So we convert such a request or refuse it.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, get_type_hints

@@ -1,7 +1,5 @@
 """The glossary, the bibliography, which is made from the site's reading list, and the index."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect
 from collections.abc import Iterable, Iterator, Mapping, Sequence

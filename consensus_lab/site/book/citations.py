@@ -5,8 +5,6 @@ paper a figure may move, so these phrases become "in Figure 3.2". If the paragra
 it gets the number in parentheses.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Literal, NamedTuple
 

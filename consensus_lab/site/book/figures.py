@@ -4,8 +4,6 @@ A widget is a figure with sliders or buttons, and a position of a widget is one 
 `site/printed.yml` says which positions the book prints, and has the captions that only the book needs.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from html import escape
 from string import ascii_lowercase

@@ -1,7 +1,5 @@
 """The pages before the first chapter: the title page, the copyright page, the list of figures and the preface."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from datetime import date
 from html import escape

@@ -4,8 +4,6 @@ A galley is a trial print in which the text runs on without page breaks. Each bl
 PDF records where its anchors are, so the distance between two anchors is the height of a block.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import count, pairwise
 from typing import NamedTuple

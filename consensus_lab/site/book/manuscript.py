@@ -1,7 +1,5 @@
 """Joins the built pages of the chapters into one page for print, so the book says just what the site says."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from html import escape

@@ -11,8 +11,6 @@ avoids a large gap in the next one.
 A spread is a left-hand page together with the right-hand page that faces it. All heights are in millimeters.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Prints the book with Chromium, which draws the boards just as the site shows them."""
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

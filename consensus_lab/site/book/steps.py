@@ -1,7 +1,5 @@
 """Prints the steps of a chapter: the failing run, the turn as a question, and the rule. The listings come later."""
 
-from __future__ import annotations
-
 import json
 
 from bs4 import BeautifulSoup, Tag

@@ -4,8 +4,6 @@ On the site, the color of a link shows where a title begins and ends. On paper, 
 would read as a broken sentence, so a title gets italics in English and quotation marks in Chinese.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from urllib.parse import urlsplit

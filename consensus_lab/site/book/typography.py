@@ -1,7 +1,5 @@
 """Details of typesetting that a style sheet cannot handle alone: the width of listings, emphasis and quotes."""
 
-from __future__ import annotations
-
 import re
 from unicodedata import east_asian_width
 

@@ -1,11 +1,11 @@
 """The names that the code editor suggests after a dot, such as the methods of `ctx`."""
 
-from __future__ import annotations
-
 import inspect
+from annotationlib import Format, get_annotations
 from dataclasses import is_dataclass
 
 from consensus_lab.kernel import Context, Process
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.presentation.labels import Looks
 
 FOR_HOSTS = ("effects", "now", "refusal")
@@ -27,8 +27,8 @@ def members_of(owner: type) -> dict[str, str]:
         for name, value in vars(base).items():
             if not (is_message and name in FOR_SCREENS):
                 details[name] = _parameters_in_brackets(value)
-        for name, annotation in inspect.get_annotations(base).items():
-            details[name] = annotation if isinstance(annotation, str) else ""
+        for name, annotation in get_annotations(base, format=Format.STRING).items():
+            details[name] = annotation
     hidden = FOR_HOSTS if owner is Context else ()
     # The order of the bases' members depends on what has been imported, because an import may add a base to a class.
     return {name: details[name] for name in sorted(details) if not name.startswith("_") and name not in hidden}
@@ -38,5 +38,5 @@ def _parameters_in_brackets(member: object) -> str:
     """Return a text such as "(ctx, message)" for a method, without `self`, and "" for any other member."""
     if not inspect.isfunction(member):
         return ""
-    parameters = list(inspect.signature(member).parameters)[1:]
+    parameters = list(signature_of(member).parameters)[1:]
     return f"({', '.join(parameters)})"

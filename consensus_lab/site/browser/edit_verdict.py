@@ -16,8 +16,6 @@ The last two conditions cover what no invariant states. In all other cases the v
 missing.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import nullcontext

@@ -5,8 +5,6 @@ story, we take its steps once more under a profiler, which reports each call. Th
 classes, such as the functions of a ZooKeeper recipe (a client-side algorithm such as a lock).
 """
 
-from __future__ import annotations
-
 import gc
 import inspect
 import sys

@@ -5,8 +5,6 @@ plain functions, and a recipe makes its own objects. All figures of a page share
 back after each request.
 """
 
-from __future__ import annotations
-
 import ast
 import linecache
 import sys

@@ -7,8 +7,6 @@ The student's clicks are stored only in the text of exercise.py (see `grading.st
 page includes that file's new text. The grader then grades the file as it does for any other exercise.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import chdir
 from functools import cache

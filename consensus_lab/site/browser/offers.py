@@ -1,7 +1,5 @@
 """The menus of a live figure. An offer is one menu entry: a choice that is possible now, such as "crash it"."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from typing import Any
 

@@ -3,8 +3,6 @@
 The verdict is about that one run, and says so. Only a search (`edit_verdict.py`) judges other schedules.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal, NamedTuple
 

@@ -4,8 +4,6 @@ This tells the reader what can happen in one story. `edit_verdict` has the separ
 correct.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

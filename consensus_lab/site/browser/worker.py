@@ -1,7 +1,5 @@
 """The functions that player/worker.js calls. Each web worker's Python serves either a page's figures or one lesson."""
 
-from __future__ import annotations
-
 import json
 import sys
 import time

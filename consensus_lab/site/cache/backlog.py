@@ -1,7 +1,5 @@
 """Makes the parts that the cache lacks, in several worker processes, and the urgent ones first."""
 
-from __future__ import annotations
-
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Finds every file from which the site is made, sorts the files into groups, and takes a checksum of each group."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Long pieces of work that run beside the local server."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future

@@ -1,7 +1,5 @@
 """Keeps the slowest ingredients of the browser's Python in the user's cache, to save time at the next start."""
 
-from __future__ import annotations
-
 import hashlib
 import marshal
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """Makes the parts of the site, and decides on which inputs each of them depends."""
 
-from __future__ import annotations
-
 import hashlib
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The parts of the site that are slow to make, and the folder in which they are kept between builds."""
 
-from __future__ import annotations
-
 import hashlib
 import marshal
 import zlib

@@ -4,8 +4,6 @@ The site is made in such processes for two reasons. They use several cores, and 
 now, whereas a server that has been running for a while still has the modules that it imported at its start.
 """
 
-from __future__ import annotations
-
 import gc
 import os
 import pickle

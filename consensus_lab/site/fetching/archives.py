@@ -1,7 +1,5 @@
 """Packs files into the archives that a page unpacks, because many servers of static files compress nothing."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import io

@@ -1,7 +1,5 @@
 """Downloads a file of an npm package with Python's standard library, for a machine that has no npm."""
 
-from __future__ import annotations
-
 import contextlib
 import functools
 import http.client

@@ -1,7 +1,5 @@
 """Fetches the fonts of the pages."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path, PurePosixPath
 

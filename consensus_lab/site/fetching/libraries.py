@@ -1,7 +1,5 @@
 """Fetches the libraries that the grader needs in the browser, with pip."""
 
-from __future__ import annotations
-
 import importlib.util
 import os
 import re

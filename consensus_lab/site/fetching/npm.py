@@ -1,7 +1,5 @@
 """Fetches a package with npm, which follows the user's settings for registries and proxies."""
 
-from __future__ import annotations
-
 import shutil
 import tarfile
 from pathlib import Path

@@ -4,8 +4,6 @@ Programs that clean caches delete old files and leave their folders. A site buil
 fail in the reader's browser.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import subprocess

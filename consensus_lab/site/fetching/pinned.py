@@ -1,7 +1,5 @@
 """Fetches pinned files of an npm package: with npm if that works, and otherwise from a CDN."""
 
-from __future__ import annotations
-
 import hashlib
 import shutil
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Fetches Pyodide, which is Python for the browser."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.site.fetching.archives import archive, checksum

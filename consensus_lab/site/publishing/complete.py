@@ -1,7 +1,5 @@
 """A complete build in the user's cache. The local server needs it only when a reader keeps the course offline."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from contextlib import suppress

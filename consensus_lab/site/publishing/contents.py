@@ -1,7 +1,5 @@
 """What goes into one build of the site: its sources, a teacher's additions, and the addresses that its pages name."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

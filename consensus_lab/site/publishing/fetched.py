@@ -1,7 +1,5 @@
 """The files of the local server that need a download: Python, the editor and the fonts. A worker gets each of them."""
 
-from __future__ import annotations
-
 import shutil
 import tempfile
 from collections.abc import Callable

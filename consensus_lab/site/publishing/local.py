@@ -1,7 +1,5 @@
 """The site on the user's own machine: a web application that answers from a `Preview`, and a server for it."""
 
-from __future__ import annotations
-
 import json
 import mimetypes
 import os

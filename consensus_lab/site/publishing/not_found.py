@@ -4,8 +4,6 @@ Without that address, mkdocs links each of them as if it were at the top of its 
 add a script that finds the site and goes to the page in its own folder.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

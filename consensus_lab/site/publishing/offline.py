@@ -1,7 +1,5 @@
 """The list of a build's files, from which `player/offline.js` makes the reader's offline copy."""
 
-from __future__ import annotations
-
 import gzip
 import json
 from collections.abc import Collection

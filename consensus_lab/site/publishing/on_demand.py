@@ -1,7 +1,5 @@
 """What the workers of the local server do when a browser asks for a page, a file of a figure, or the search index."""
 
-from __future__ import annotations
-
 import logging
 import tempfile
 import time

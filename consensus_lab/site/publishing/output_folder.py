@@ -4,8 +4,6 @@ The file MARK in that folder lists what builds have written, with checksums. No 
 walk through the folder, without following links, and look each file up.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """The plugin with which plain `mkdocs build` and `mkdocs serve` give the whole course. `site/hooks.py` loads it."""
 
-from __future__ import annotations
-
 import logging
 import tempfile
 from collections.abc import Iterator

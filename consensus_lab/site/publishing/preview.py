@@ -3,8 +3,6 @@
 This process only coordinates. Workers make everything, and are replaced when a file that they may have loaded changes.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from concurrent.futures import Future

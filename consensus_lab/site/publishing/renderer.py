@@ -1,7 +1,5 @@
 """Turns a single page into HTML. mkdocs' own command takes the same steps, but only for all pages at once."""
 
-from __future__ import annotations
-
 import io
 import logging
 import tempfile

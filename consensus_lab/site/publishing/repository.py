@@ -1,7 +1,5 @@
 """The address of the repository, for the lines that install the package. The pages have a placeholder in its place."""
 
-from __future__ import annotations
-
 import json
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Tables of the course that are computed from runs and searches when the site is built."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 from html import escape

@@ -5,8 +5,6 @@ the site is built, by running the real code. So the figure answers at once, need
 show what the code does not do.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, NamedTuple
 

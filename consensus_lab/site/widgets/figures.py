@@ -1,7 +1,5 @@
 """Puts a widget (see `widgets`) on a page: its controls, its first picture, and a script with all other pictures."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cache
 from html import escape

@@ -1,7 +1,5 @@
 """Simulated runs for widgets, made from a few lines of a scenario."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from functools import cache
 

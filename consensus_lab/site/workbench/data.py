@@ -3,8 +3,6 @@
 The texts of each lesson go into JavaScript files, so that the page can show them before Python has started there.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import re

@@ -3,8 +3,6 @@
 It calls no rule the reader's own. `player/step/ending.js` marks those that have passed their tests.
 """
 
-from __future__ import annotations
-
 from html import escape
 
 from consensus_lab.course.steps.files import Arrow, Diagram

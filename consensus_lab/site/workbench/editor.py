@@ -3,8 +3,6 @@
 Bundling needs Node.js. Without the bundle, `player/code.js` uses a plain text area, in which every exercise works too.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import shutil

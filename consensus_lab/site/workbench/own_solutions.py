@@ -5,8 +5,6 @@ after `lesson adopt` her work has an original like any other. So every solution 
 lists it.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterable, Iterator, Sequence
 from functools import lru_cache

@@ -4,8 +4,6 @@ The HTML is complete without scripts, and the book is made from it. The scripts 
 the runs that `step_runs.py` makes.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Sequence
 from html import escape

@@ -1,7 +1,5 @@
 """Reads and writes the markers ``step: LESSON NAME``, ``rule: LESSON NAME`` and ``steps-end: UNIT``."""
 
-from __future__ import annotations
-
 import re
 from contextlib import suppress
 from pathlib import Path

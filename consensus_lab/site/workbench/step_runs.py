@@ -1,7 +1,5 @@
 """Makes the runs that a step loads on demand. They are made with the site, so a reader needs no Python to see them."""
 
-from __future__ import annotations
-
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round

@@ -3,8 +3,6 @@
 `player/step/onward.js` shows this below an ending, and below the card of a real system.
 """
 
-from __future__ import annotations
-
 from typing import TypedDict
 
 from consensus_lab.course.steps.path import (

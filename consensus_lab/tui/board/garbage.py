@@ -7,8 +7,6 @@ picture is on the screen (see `Canvas.render_lines`). It is therefore enough to 
 created since the last collection, provided that this happens between two pictures.
 """
 
-from __future__ import annotations
-
 import gc
 import sys
 

@@ -1,7 +1,5 @@
 """The row of keys at the foot of a page, on which the user can also click."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Draws the cards and questions of a lecture, whose texts may have `code` and *emphasis*."""
 
-from __future__ import annotations
-
 import re
 
 from consensus_lab.board.lectures.reading import Segment

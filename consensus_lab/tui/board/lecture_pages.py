@@ -1,7 +1,5 @@
 """The tables or the flow of a slide on as few screens as they need. A row is never cut or split between screens."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from itertools import zip_longest

@@ -1,7 +1,5 @@
 """Draws the clicks of a lecture's turn. The module `course.turns.slides` says how the two keys lead through them."""
 
-from __future__ import annotations
-
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span
 from consensus_lab.course.turns.slides import Click, TurnSlide

@@ -3,8 +3,6 @@
 Nothing waits for a motion. The model is already at the new round when it begins, and any key or click ends it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from textual.message_pump import MessagePump

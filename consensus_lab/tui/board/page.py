@@ -1,7 +1,5 @@
 """The whole window of the board: the slide, and below its picture the keys, a notice, a question or a menu."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from consensus_lab.board.terminal import Foot, Span, draw, draw_diagram, margin_of

@@ -1,7 +1,5 @@
 """Draws the course's path for the start page: its halves as boxes, and below them what the chosen stop has to offer."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Lines of spans with the places that a click means: what the board's screens are made of."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """The start page. It opens on the course's path, and its other pages list the stories, lectures and free boards."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from rich.text import Text

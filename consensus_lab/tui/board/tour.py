@@ -1,7 +1,5 @@
 """The opening tour on the screen: a picture and one sentence at a time, and then the paths through the course."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING
 
 from textual.binding import Binding

@@ -1,7 +1,5 @@
 """Lends the terminal to another command: a real system on the learner's rules, or `learn` for a whole lesson."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from tempfile import TemporaryDirectory

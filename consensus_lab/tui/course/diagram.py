@@ -1,7 +1,5 @@
 """Draws the diagram with which a unit's ending begins. Each rule stands at the head of the arrow that it handles."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import zip_longest
 

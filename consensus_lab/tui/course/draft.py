@@ -5,8 +5,6 @@ has changed elsewhere in the file stays. If both have changed the method itself,
 the learner has chosen one version. Whatever is replaced is kept as an earlier version.
 """
 
-from __future__ import annotations
-
 import os
 
 from consensus_lab.course.steps.files import Step

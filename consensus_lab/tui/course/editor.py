@@ -1,7 +1,5 @@
 """Textual's text area, with the indentation and the colors that a few lines of Python need."""
 
-from __future__ import annotations
-
 import keyword
 import re
 

@@ -1,7 +1,5 @@
 """What a unit's ending says about the learner's rules, and which ways lead on from there. It needs no screen."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """What the start page shows of the course: the path, what hangs off its stops, and where the learner continues."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING

@@ -1,7 +1,5 @@
 """Runs the tests of one exercise, which give a step's only verdict, and sets their report for the screen."""
 
-from __future__ import annotations
-
 import os
 from contextlib import AbstractContextManager, ExitStack
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The keys of the steps. The bindings and the help screens are made from them."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -1,7 +1,5 @@
 """The parts that all pages of a step share: a heading, a picture with words below it, and the keys."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Draws the pages of a unit's steps, except the editor's. The button at the bottom left is always the next key."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import cache
 

@@ -1,7 +1,5 @@
 """What stands beside a step's editor: the texts that help with the rule, and the board that plays a run."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import dataclass
 

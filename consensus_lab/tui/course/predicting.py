@@ -1,7 +1,5 @@
 """The page on which a learner predicts how stories end. Each answer is one key, and is stored in exercise.py."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from consensus_lab.board.terminal import Span

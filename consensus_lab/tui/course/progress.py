@@ -1,7 +1,5 @@
 """Remembers which steps a learner has read, and where to continue. What is written, the lesson's own folder says."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import compress, dropwhile
 from pathlib import Path

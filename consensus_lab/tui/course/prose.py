@@ -1,7 +1,5 @@
 """Sets the Markdown of a lesson's texts as lines of a sheet: paragraphs, lists, tables and code."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import zip_longest

@@ -3,8 +3,6 @@
 The child reads a line of JSON for each request, and answers with a pickled `Film`. It ends when its input does.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import faulthandler
 import io

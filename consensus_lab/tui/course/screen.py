@@ -1,7 +1,5 @@
 """The screen that leads through the steps of a unit. The editor is a screen of its own, which lies on this one."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable
 from contextlib import suppress

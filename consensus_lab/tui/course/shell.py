@@ -3,8 +3,6 @@
 A subject supplies the commands, with the class that the key `shell` of its descriptor names.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple, Protocol

@@ -1,7 +1,5 @@
 """Shows a turn: the board as the node knows it with its moves, and the verdict on a move. Lectures use this, too."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.slide import Slide

@@ -1,7 +1,5 @@
 """What the screen says about rules that could not be saved: a question before leaving, and their text afterwards."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """Keeps the versions of a rule that were replaced, so that a learner can bring them back."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 

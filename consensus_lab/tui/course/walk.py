@@ -1,7 +1,5 @@
 """A learner's way through the steps of one unit: which page is in sight, and which comes next. It needs no screen."""
 
-from __future__ import annotations
-
 from enum import Enum, auto
 from functools import cached_property
 from typing import Literal, NamedTuple

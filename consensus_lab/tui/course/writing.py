@@ -7,8 +7,6 @@ The page shows one run at a time, because different runs use the same names for 
 test, that is the failing case in the report. "Run it until it breaks" replaces the report with a run that ends in harm.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable

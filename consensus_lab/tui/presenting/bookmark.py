@@ -1,7 +1,5 @@
 """Remembers where a lecture was left, in the user's settings, so that its first slide can offer to continue there."""
 
-from __future__ import annotations
-
 from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.tui.board.lecture import Place, Talk
 

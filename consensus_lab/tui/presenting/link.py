@@ -7,8 +7,6 @@ which refuses to replace a file while it is being read: the writer simply tries 
 A killed program cannot delete its file. So a message has the time of its writing, and is written again every second.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

@@ -1,7 +1,5 @@
 """What the two terminals of a lecture tell each other. If you change a field, raise `link.VERSION`."""
 
-from __future__ import annotations
-
 from dataclasses import asdict, dataclass, field, replace
 from typing import Literal, NamedTuple
 

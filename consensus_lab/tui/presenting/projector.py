@@ -1,7 +1,5 @@
 """Runs beside a lecture: it serves the speaker's terminal, keeps the bookmark, and notices when the file is saved."""
 
-from __future__ import annotations
-
 import time
 
 from textual import events

@@ -1,7 +1,5 @@
 """Makes the speaker's cues from the lecture on the projector. It only reads the model, and never moves it."""
 
-from __future__ import annotations
-
 import re
 
 from textual.widgets import Input

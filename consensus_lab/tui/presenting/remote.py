@@ -1,7 +1,5 @@
 """The model of the speaker's terminal: a remote control that follows a projector, and passes keys on to it."""
 
-from __future__ import annotations
-
 from collections import deque
 
 from consensus_lab.tui.presenting.link import Link

@@ -1,7 +1,5 @@
 """Loads a lecture again when one of its files is saved, and puts the new version in the place of the old one."""
 
-from __future__ import annotations
-
 from difflib import SequenceMatcher
 
 from consensus_lab.board.lectures.reading import Lecture, line_of_mistake

@@ -1,7 +1,5 @@
 """The speaker's terminal: the notes of the slide in sight, and below them the next click and the clock."""
 
-from __future__ import annotations
-
 from textual import events
 from textual.binding import Binding
 

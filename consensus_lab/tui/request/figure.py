@@ -1,7 +1,5 @@
 """Steps through a figure of a chapter, whose pictures have been drawn in advance for each setting of its controls."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The screen on which one picks a recorded request and steps through its life. Any app can push it."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Sequence

@@ -4,8 +4,6 @@ A `Journey` is one client request with all the steps that real servers took for 
 lines.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.slide import Frame, Scene, Slide

@@ -1,7 +1,5 @@
 """The keys that leave the screen for a moment: to repeat the run with the code as it is now, or to debug it."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The dialog that lists and searches all stories, and all free boards (protocols to play with, without a script)."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import groupby
 

@@ -1,7 +1,5 @@
 """Finds the chapter of the site that explains a term. The site's own search uses the same lists of terms."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from typing import NamedTuple

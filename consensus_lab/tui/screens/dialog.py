@@ -1,7 +1,5 @@
 """Screens that open on top of the main screen, and the common dialogs: boxes that Escape closes and Enter answers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from typing import Any

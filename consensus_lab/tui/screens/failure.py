@@ -1,7 +1,5 @@
 """The picture of a failing exercise, which the screen shows before the run that the grader has saved."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from textual.binding import Binding

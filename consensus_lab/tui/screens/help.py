@@ -1,7 +1,5 @@
 """The dialog that lists the keys of a view."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from rich.table import Table

@@ -1,7 +1,5 @@
 """The command palette: every key's action, every step that is possible here, every scenario and every theme."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple

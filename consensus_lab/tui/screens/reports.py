@@ -1,7 +1,5 @@
 """Dialogs to read: the help, the invariants of a world, and the coverage of a session."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Dialogs that change something: what the diagram hides, which fields are shown, and the sides of a partition."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import combinations, permutations
 

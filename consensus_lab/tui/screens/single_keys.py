@@ -1,7 +1,5 @@
 """Reads single keys without Textual, and with a time limit, so that `learn` can watch a file in between."""
 
-from __future__ import annotations
-
 import os
 import signal
 from collections import deque

@@ -14,8 +14,6 @@ and the event keeps the first line to itself unless there is room beside it. So 
 `Diagram` works out which rows are shown, and which arrows use which tracks. `DiagramRenderer` draws one line of it.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 No word is ever cut or abbreviated. A label that is too long loses its last fields, one after the other.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 

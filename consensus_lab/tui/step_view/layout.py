@@ -4,8 +4,6 @@ The diagram gets what its lanes need. The rest is for the panes beside it: none,
 processes offer (see `kernel/display.py`) come before those that every protocol has.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 COLUMN_WIDTH = 42

@@ -1,7 +1,5 @@
 """The steps that are possible next, in groups, and those that are not, with the reason. It needs no protocol."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace

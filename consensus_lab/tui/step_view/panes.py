@@ -1,7 +1,5 @@
 """The widgets of the step view, which are loaded only when it is built."""
 
-from __future__ import annotations
-
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical
 from textual.widgets import Footer

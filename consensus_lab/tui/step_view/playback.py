@@ -1,7 +1,5 @@
 """Plays the step view's run, by key or by timer, and stops at the polls of its story."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 

@@ -1,7 +1,5 @@
 """Questions that a viewer can ask at the cursor: why something is so, and why something has not happened yet."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

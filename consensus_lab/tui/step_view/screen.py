@@ -1,7 +1,5 @@
 """The stepping screen: the space-time diagram, the panes beside it for which there is room, and the bars."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, cast
 
 from textual.app import ComposeResult

@@ -3,8 +3,6 @@
 Every key of the screen is a method here, so that all of it can be tested without a screen.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import NamedTuple

@@ -8,8 +8,6 @@ requests can be sent at once:
     print(await first, await second)
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Coroutine, Sequence
 from functools import partial
 from inspect import iscoroutinefunction

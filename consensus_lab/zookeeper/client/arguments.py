@@ -4,8 +4,6 @@ Each function is named after the argument that it checks, and each error says wh
 write instead.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import wraps
 from math import inf

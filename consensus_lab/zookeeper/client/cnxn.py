@@ -11,8 +11,6 @@ same class runs on asyncio (`consensus_lab.zookeeper.connect`) and in the simula
 world (`consensus_lab.zookeeper.teaching.simulation`). (Apache: ClientCnxn.java.)
 """
 
-from __future__ import annotations
-
 import logging
 from collections import deque
 from collections.abc import Callable, Coroutine, Iterable

@@ -4,8 +4,6 @@ It names the servers, and optionally a chroot: the node that the client treats a
 root. (Apache: ConnectStringParser.java.)
 """
 
-from __future__ import annotations
-
 import re
 from ipaddress import IPv6Address
 from typing import NamedTuple

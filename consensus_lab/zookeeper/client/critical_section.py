@@ -10,8 +10,6 @@ The store gets the writer's fencing token, so that it can reject a client that h
 its lock.
 """
 
-from __future__ import annotations
-
 from contextvars import ContextVar
 from typing import Protocol
 

@@ -8,8 +8,6 @@ The `code` of an error is the number by which the server reports it. Most classe
 the code of their own name at the end of this file, so NoNodeError has `Code.NONODE`.
 """
 
-from __future__ import annotations
-
 from functools import cache
 from types import ModuleType
 from typing import ClassVar

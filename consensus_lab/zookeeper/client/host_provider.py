@@ -1,7 +1,5 @@
 """Chooses the server that a client tries next. (Apache: StaticHostProvider.java.)"""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.zookeeper.client.connect_string import ServerAddress

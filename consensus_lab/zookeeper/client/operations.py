@@ -7,8 +7,6 @@ On the wire a string or a buffer is its length, as a 4-byte int, followed by its
 The length -1 stands for null.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from dataclasses import astuple

@@ -3,8 +3,6 @@
 (Apache: ClientCnxn.Packet.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
 from typing import Any, Protocol

@@ -1,7 +1,5 @@
 """Reads what the file of a recipe declares for its runs, such as `NODES`."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any

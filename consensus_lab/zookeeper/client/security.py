@@ -3,8 +3,6 @@
 The client's calls accept kazoo's own entries, too.
 """
 
-from __future__ import annotations
-
 import re
 import warnings
 

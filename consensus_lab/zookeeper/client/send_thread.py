@@ -6,8 +6,6 @@ the data to write, and `tick` when a timer fires. Times are in seconds, on a mon
 clock. (Apache: ClientCnxn.SendThread, ClientCnxnSocket.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections import deque
 from enum import Enum

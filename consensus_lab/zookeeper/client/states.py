@@ -1,7 +1,5 @@
 """The states of a connection, watch events and a node's stat, with kazoo's names."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 from typing import NamedTuple
 

@@ -6,8 +6,6 @@ has no watches of this client, so `reset` lists the paths to watch again. (Apach
 ZKWatchManager.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from enum import Enum
 

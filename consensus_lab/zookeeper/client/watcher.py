@@ -7,8 +7,6 @@ It is used like this:
     event = await changed
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from typing import Any, Self
 

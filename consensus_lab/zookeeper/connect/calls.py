@@ -5,8 +5,6 @@ complain if the user forgets `await`. Python's own coroutines don't: they count 
 ``if lock.acquire(blocking=False):`` would go on without the lock.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

@@ -1,7 +1,5 @@
 """The client that a program gets on real sockets: the pure `ZooKeeper`, plus everything that users of kazoo expect."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import warnings

@@ -4,8 +4,6 @@ It also decides when further attempts to connect are hopeless. And while the cli
 one that can write.
 """
 
-from __future__ import annotations
-
 import asyncio
 import math
 import random

@@ -5,8 +5,6 @@ pure client's errors gets kazoo's error of the same name as a second base class.
 this works wherever an error comes from: a call, a watcher, a recipe, or the results of a transaction.
 """
 
-from __future__ import annotations
-
 from kazoo import exceptions
 from kazoo.handlers.threading import KazooTimeoutError
 

@@ -1,7 +1,5 @@
 """What `zk.Lock(...)`, `zk.Queue(...)` and the like return: the course's recipes, adapted to behave like kazoo's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Generator, Iterable
 from contextlib import suppress

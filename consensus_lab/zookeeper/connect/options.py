@@ -1,7 +1,5 @@
 """The arguments of `connect` and `KazooClient`: all of kazoo's, in its order, and three more."""
 
-from __future__ import annotations
-
 import difflib
 import logging
 import ssl

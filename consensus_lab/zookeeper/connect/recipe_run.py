@@ -1,7 +1,5 @@
 """Runs one recipe in many clients at once on a real server, and checks that critical sections do not overlap."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import time

@@ -1,7 +1,5 @@
 """Repeats a function after a lost connection, with growing pauses: kazoo's `KazooRetry`, for asyncio."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import random

@@ -5,8 +5,6 @@ All changes between the event and the read are seen as one. A new connection lea
 has no watches. The function is called only if the read finds something new.
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from abc import abstractmethod

@@ -7,8 +7,6 @@ control list (ACL) pairs ids with permissions.
 (Apache: server/auth/*.java, PrepRequestProcessor.fixupACL, ZooKeeperServer.checkACL.)
 """
 
-from __future__ import annotations
-
 import hashlib
 import ipaddress
 import re

@@ -3,8 +3,6 @@
 (Apache: ReferenceCountedACLCache.java.)
 """
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.wire.opcodes import Perms
 from consensus_lab.zookeeper.wire.records import ACL, Id
 

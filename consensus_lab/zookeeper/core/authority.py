@@ -1,7 +1,5 @@
 """Checks requests against access control lists (ACLs) and quotas."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from consensus_lab.zookeeper.core import recording

@@ -13,8 +13,6 @@ cversion. So a record caches the other fields as packed bytes, and reuses them.
 (Apache: ZooKeeperServer.ChangeRecord.)
 """
 
-from __future__ import annotations
-
 import struct
 from zlib import crc32
 

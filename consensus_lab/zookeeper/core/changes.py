@@ -6,8 +6,6 @@ ChangeRecord and outstandingChanges; PrepRequestProcessor.getRecordForPath,
 rollbackPendingChanges.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 
 from consensus_lab.zookeeper.core.acl_cache import AccessList

@@ -4,8 +4,6 @@
 This module does not know how they are sent. (Apache: ServerCnxn.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections import deque
 from collections.abc import Callable

@@ -3,8 +3,6 @@
 (Apache: ContainerManager.java.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterator
 

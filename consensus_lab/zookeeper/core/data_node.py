@@ -3,8 +3,6 @@
 (Apache: DataNode.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from enum import Enum
 from zlib import crc32

@@ -8,8 +8,6 @@ log is later replayed over that snapshot. So each method says what it does if it
 is already there. (Apache: DataTree.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 (Apache: ZKDatabase.java, DataTree.processTxn.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ replicated log puts them into the log (see `on_log`). Both do it in the method
 is up to date.
 """
 
-from __future__ import annotations
-
 import struct
 from abc import ABC, abstractmethod
 from collections.abc import Sequence

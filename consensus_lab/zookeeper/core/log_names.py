@@ -5,8 +5,6 @@ the next log begins. Recovery reads the logs that this module chooses, and a pur
 them. (Apache: FileTxnLog.getLogFiles.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 

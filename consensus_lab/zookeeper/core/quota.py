@@ -8,8 +8,6 @@ The quota of a subtree such as /a is stored as text in two nodes:
 (Apache: Quotas.java, StatsTrack.java, PathTrie.java.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import NamedTuple

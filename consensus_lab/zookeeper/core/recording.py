@@ -12,8 +12,6 @@ the server. `teaching/requests` has the recorders, and shows what they have writ
 The argument `by` is the function that takes the step. A reader is shown its source.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal, Protocol
 

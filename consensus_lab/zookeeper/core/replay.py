@@ -10,8 +10,6 @@ The path and the data each follow their length, which has 4 bytes. All other
 transactions use the general codec, and a property test compares the two ways.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable
 from typing import NamedTuple

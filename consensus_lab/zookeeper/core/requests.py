@@ -3,8 +3,6 @@
 (Apache: Request.java, MultiOperationRecord.java, Op.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections import deque
 from collections.abc import Iterable, Iterator

@@ -21,8 +21,6 @@ replies have the order of their requests.
 (Apache: ZooKeeperServer.java, NIOServerCnxn.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any

@@ -8,8 +8,6 @@ means that only this server knows it.
 UpgradeableSessionTracker.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 

@@ -5,8 +5,6 @@ to a later bucket, but only once per tick. All times here are in ms on a monoton
 clock. (Apache: SessionTrackerImpl.java, ExpiryQueue.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

@@ -4,8 +4,6 @@
 key in zoo.cfg, or its system property.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple

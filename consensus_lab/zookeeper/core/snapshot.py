@@ -12,8 +12,6 @@ Replaying the log from the snapshot's zxid on makes it consistent. Files and com
 are handled elsewhere. (Apache: FileSnap.java, SerializeUtils.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager

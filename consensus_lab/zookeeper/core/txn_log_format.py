@@ -13,8 +13,6 @@ This module does not depend on files, or on the meaning of the transactions. (Ap
 FileTxnLog.java, FilePadding.java, TxnLogToolkit.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple

@@ -4,8 +4,6 @@ The log contains these bytes, and a leader proposes them. (Apache: SerializeUtil
 Request.getSerializeData.)
 """
 
-from __future__ import annotations
-
 import struct
 from typing import Any, NamedTuple
 

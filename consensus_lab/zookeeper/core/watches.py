@@ -5,8 +5,6 @@ watcher can be any object with the method `notify`, and is usually a connection.
 (Apache: WatchManager.java, WatchStats.java, WatcherMode.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Iterable
 from enum import IntFlag
 from typing import NamedTuple, Protocol

@@ -10,8 +10,6 @@ received a different log notices that here, before the two trees can give their 
 different answers for long.
 """
 
-from __future__ import annotations
-
 import json
 import struct
 import zlib

@@ -15,8 +15,6 @@ zxid counts the writes: it has no epoch, and is unrelated to the log's own numbe
 `origin` is a number that names one start of one server. `wall` is the wall-clock time.
 """
 
-from __future__ import annotations
-
 from base64 import b64decode, b64encode
 from collections import deque
 from collections.abc import Callable, Iterable, Sequence

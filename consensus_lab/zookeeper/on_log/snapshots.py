@@ -7,8 +7,6 @@ each session expires, its current connection, and the last command of each origi
     state = MAGIC, CRC32 of the rest, one line of JSON, the tree in ZooKeeper's format
 """
 
-from __future__ import annotations
-
 import json
 import struct
 import zlib

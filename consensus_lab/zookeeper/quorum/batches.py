@@ -24,8 +24,6 @@ server with a user's rules batches no writes, so that those rules run for every 
 them: see `QuorumPeer.in_batches`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby, pairwise

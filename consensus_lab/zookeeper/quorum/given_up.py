@@ -1,7 +1,5 @@
 """What a server's log says about the end of a role. No rule depends on it."""
 
-from __future__ import annotations
-
 from typing import TYPE_CHECKING, NamedTuple
 
 from consensus_lab.kernel import Address, Context

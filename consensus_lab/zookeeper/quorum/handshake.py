@@ -13,8 +13,6 @@ that comes out of turn ends its connection.
 (Apache: LearnerHandler.run, Learner.registerWithLeader and syncWithLeader.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from math import inf

@@ -6,8 +6,6 @@ other servers are alive, and which server each of them is connected to. (Apache:
 LeaderZooKeeperServer.java, LeaderSessionTracker.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from contextlib import suppress
 

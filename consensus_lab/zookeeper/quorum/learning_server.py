@@ -14,8 +14,6 @@ its source code, Apache's server does the same.
 CommitProcessor.java, LearnerSessionTracker.java.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field

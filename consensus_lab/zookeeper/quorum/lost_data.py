@@ -14,8 +14,6 @@ server. (Apache: FileTxnSnapLog.restore, FastLeaderElection.lookForLeader,
 Leader.waitForEpochAck.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 

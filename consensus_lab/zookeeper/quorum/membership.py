@@ -11,8 +11,6 @@ version, is sent with votes and with every new epoch, and is stored in the node
 (Apache: QuorumPeer.QuorumServer, QuorumMaj.java, QuorumHierarchical.java.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from contextlib import suppress

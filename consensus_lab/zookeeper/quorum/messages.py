@@ -6,8 +6,6 @@ process what only it can see: the state of a connection, or that too much waits 
 memory for the disk. `Requests` is different: it is several requests in one message.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import message
 from consensus_lab.protocols.zab.messages import REQUEST
 

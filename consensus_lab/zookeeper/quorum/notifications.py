@@ -6,8 +6,6 @@ formats: before 3.4.6 it ended after the election epoch or after the peer epoch.
 (Apache: QuorumCnxManager.java, FastLeaderElection.java.)
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from typing import NamedTuple

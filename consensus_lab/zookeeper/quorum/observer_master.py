@@ -10,8 +10,6 @@ same types of packets from its leader. (Apache: ObserverMaster.java,
 LearnerHandler.java.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

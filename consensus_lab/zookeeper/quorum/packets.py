@@ -11,8 +11,6 @@ in a packet; `snapshots` reads it. (Apache: QuorumPacket, Leader.java,
 LearnerHandler.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable, Iterator
 from contextlib import suppress

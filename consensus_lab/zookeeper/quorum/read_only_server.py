@@ -6,8 +6,6 @@ Answers may be stale, because they show the state of the last contact with a lea
 (Apache: ReadOnlyZooKeeperServer.java, ReadOnlyRequestProcessor.java.)
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.zookeeper.core.connection import Connection

@@ -5,8 +5,6 @@ travels as a transaction that writes its text to the node /zookeeper/config. (Ap
 PrepRequestProcessor.java, OpCode.reconfig.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace

@@ -10,8 +10,6 @@ server has a role again. So the tree never contains transactions that a later le
 truncate, unless it was read from a disk.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from bisect import bisect_right
 from collections.abc import Iterable, Sequence

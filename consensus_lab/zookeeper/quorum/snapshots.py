@@ -6,8 +6,6 @@ checksum, and ends with a signature. (Apache: LearnerHandler.java,
 Learner.syncWithLeader, SerializeUtils.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from copy import copy
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ all that it lacks, including that transaction.
 (Apache: Follower.processPacket, SerializeUtils.deserializeTxn.)
 """
 
-from __future__ import annotations
-
 import struct
 from typing import Any
 

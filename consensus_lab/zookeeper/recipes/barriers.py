@@ -5,8 +5,6 @@ its clients are still running: a client may crash just after it has arrived, and
 others continue.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.zookeeper.client import (

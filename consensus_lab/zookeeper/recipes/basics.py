@@ -1,7 +1,5 @@
 """What all recipes need: reads of missing nodes, timeouts, and checks for long use."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Coroutine, Iterable
 from contextlib import AbstractAsyncContextManager, closing, suppress
 from typing import Any, Protocol, cast

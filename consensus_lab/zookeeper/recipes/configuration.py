@@ -10,8 +10,6 @@ client sees only the latest one.
     /config/version-0000000001/port      holds another part
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from contextlib import suppress
 

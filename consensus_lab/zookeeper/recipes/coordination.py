@@ -5,8 +5,6 @@ command is carried out exactly once: a worker that crashes before it writes its 
 repeats the command. Each command has a number, by which a program can notice this.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 

@@ -15,8 +15,6 @@ behind its node 3, and before its node 5. So our client takes its place in two s
    So the client makes a new node, whose name begins with the number of that node.
 """
 
-from __future__ import annotations
-
 import re
 
 from consensus_lab.zookeeper.recipes.exactly_once import DIGITS, number

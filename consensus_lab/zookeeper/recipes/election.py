@@ -10,8 +10,6 @@ stop in time, so a store must reject an old master's writes by their fencing tok
 with a lock. Nor does a master notice if somebody deletes its node while it leads.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable
 from contextlib import suppress

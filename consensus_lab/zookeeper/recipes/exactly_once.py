@@ -5,8 +5,6 @@ it that is a `BaseException` but not an `Exception`. The call must end at once, 
 deletes the nodes that it leaves behind in the background.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any

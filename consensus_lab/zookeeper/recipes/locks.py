@@ -12,8 +12,6 @@ next client may hold the lock. So a store must reject the older client by its fe
 token, which is the number that `async with` returns.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Coroutine, Iterable
 from typing import Any, ClassVar, NoReturn

@@ -6,8 +6,6 @@ The recipe does not report every single change. Two changes may cause only one e
 a client reads the whole list again.
 """
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from consensus_lab.zookeeper.client import Watcher, ZooKeeper, again

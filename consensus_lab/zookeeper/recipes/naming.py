@@ -5,8 +5,6 @@ a write. A UUID costs no request, but it is long and has no order. Neither guara
 that every number is used: if a reply is lost, its number is lost, too.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any, Literal, NoReturn
 

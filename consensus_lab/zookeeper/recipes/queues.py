@@ -6,8 +6,6 @@ work is done, so another consumer gets it after a crash. An element may then be
 processed twice, and the work must allow for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NoReturn, overload

@@ -3,8 +3,6 @@
 `Reader` avoids stale data, and `Sighting` tells what has happened between two reads.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.client import ZnodeStat, again

@@ -11,8 +11,6 @@ As with a lock, a holder learns late that its session has expired. A lease has n
 fencing token, because several clients hold one at the same time.
 """
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, ZooKeeper, again
 from consensus_lab.zookeeper.client.arguments import AsyncOnly, shown
 from consensus_lab.zookeeper.recipes.basics import (

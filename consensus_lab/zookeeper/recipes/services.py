@@ -6,8 +6,6 @@ with the session. The recipe does not guarantee that a listed instance answers, 
 it may have crashed a moment ago.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -3,8 +3,6 @@
 Use it when you need to inspect the server's objects. To kill or pause a server, use `faults/child.py` instead.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

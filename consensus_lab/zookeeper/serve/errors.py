@@ -1,7 +1,5 @@
 """The errors of a server. The type says where the cause lies; the text is a message for the operator."""
 
-from __future__ import annotations
-
 from consensus_lab.installation import install_command
 from consensus_lab.net.platforms.event_loop import error_text
 

@@ -4,8 +4,6 @@ Each line is a JSON list that begins with the time in microseconds, such as ``[1
 recordings for the board have this format, and so do the warnings of a server on a replicated log.
 """
 
-from __future__ import annotations
-
 import json
 import time
 from collections.abc import Sequence

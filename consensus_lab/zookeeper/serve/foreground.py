@@ -1,7 +1,5 @@
 """Runs a server as a process in the foreground until SIGTERM or Ctrl-C, on the fastest event loop available."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import os

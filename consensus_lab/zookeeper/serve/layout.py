@@ -1,7 +1,5 @@
 """The folders, the ports and the zoo.cfg of servers that run on this machine. No other module writes such a zoo.cfg."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

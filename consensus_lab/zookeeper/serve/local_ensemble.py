@@ -6,8 +6,6 @@ This module starts the processes, executes the typed commands, and prints each c
 commands; those that concern the network, the clients or the clock are executed by `faults/words.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import textwrap

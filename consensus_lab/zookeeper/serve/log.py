@@ -5,8 +5,6 @@ four times: when it first fails, when the reason changes, occasionally as a remi
 holds for incoming connections that the server refuses.
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections.abc import Callable, Hashable

@@ -7,8 +7,6 @@ pure and never waits, so a write is answered in the turn after its fsync.
 Every request passes through `Client` and `Service`, so those two classes are written for speed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import random

@@ -4,8 +4,6 @@ The order is that of the course: configuration, purge task, statistics, data, ne
 metrics; then it serves. Each step logs one line. (Apache: ZooKeeperServerMain.java, ZooKeeperServer.startup.)
 """
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import Callable, Iterable, Mapping

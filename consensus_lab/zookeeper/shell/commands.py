@@ -1,7 +1,5 @@
 """The shell's commands that are sent to the server. Each has the usage line and the output of Apache's zkCli."""
 
-from __future__ import annotations
-
 import base64
 import re
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence

@@ -3,8 +3,6 @@
 It has history and completion, and it prints events above the line that is being typed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

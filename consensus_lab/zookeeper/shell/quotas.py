@@ -4,8 +4,6 @@ The server counts each node toward one quota only, the closest above it. A quota
 switch off the upper one for its nodes. No server checks that, so the shell must.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 

@@ -3,8 +3,6 @@
 The client has an event loop and a thread of its own, so that it keeps its session alive while the user types.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

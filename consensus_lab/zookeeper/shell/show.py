@@ -5,8 +5,6 @@ does not keep the user from typing `heal`. A request first passes through the qu
 overtake a fault that was typed before it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import re

@@ -1,7 +1,5 @@
 """Formats replies as Apache's zkCli does, so that a script can read the output of both."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterable, Iterator
 

@@ -4,8 +4,6 @@ A command's usage line, such as ``create [-s] [-t ttl] path [data]``, is the onl
 help, its parser and the completion of its options are made from this line.
 """
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections.abc import Iterator, Mapping, Sequence

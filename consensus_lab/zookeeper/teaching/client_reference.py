@@ -3,8 +3,6 @@
 On a page, ``<!-- api: GROUP -->`` stands for the signatures and docstrings of one of the `GROUPS`.
 """
 
-from __future__ import annotations
-
 import inspect
 import re
 from collections.abc import Iterator, Mapping
@@ -12,6 +10,7 @@ from importlib import import_module
 from operator import attrgetter
 from typing import Any
 
+from consensus_lab.kernel.introspection import signature_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.site.reference import definition
 from consensus_lab.site.sources import BuildFailed
@@ -163,7 +162,7 @@ def _must_be_awaited(value: object) -> bool:
     if not inspect.isfunction(value):
         return False
     function = inspect.unwrap(value)
-    return_annotation: str = function.__annotations__.get("return", "")
+    return_annotation = str(signature_of(function).return_annotation)
     return inspect.iscoroutinefunction(function) or return_annotation.startswith("Awaitable")
 
 
@@ -172,7 +171,7 @@ def _signature(value: Any) -> str:
     if isinstance(value, property):
         return ""
     parameters = []
-    for parameter in inspect.signature(value).parameters.values():
+    for parameter in signature_of(value).parameters.values():
         if parameter.name != "self":
             parameters.append(parameter.replace(annotation=inspect.Parameter.empty))
     text = str(inspect.Signature(parameters))

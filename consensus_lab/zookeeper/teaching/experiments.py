@@ -1,7 +1,5 @@
 """What a viewer can try on a simulated ZooKeeper, and what "Check every schedule" judges there."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 

@@ -1,7 +1,5 @@
 """The real ZooKeeper client and the real server, which hand each other their bytes without a socket or a clock."""
 
-from __future__ import annotations
-
 from collections.abc import Coroutine
 from typing import Any
 

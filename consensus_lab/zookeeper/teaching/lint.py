@@ -3,8 +3,6 @@
 A recipe is an ``async def`` that ZooKeeper's clients run. It has calls that must be awaited, and a clock of its own.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ The script `site/lessons/NAME.py` holds what the client does, as ``async def rec
 begins at the first server, and continues at the last one after the cut.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import logging

@@ -4,8 +4,6 @@ A page keeps no state between two commands: each answer is computed by running a
 nothing is lost when the page has to start Python again. A step in the terminal keeps one `TreeShell` instead.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Sequence
 from functools import cached_property

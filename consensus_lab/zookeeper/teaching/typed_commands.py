@@ -3,8 +3,6 @@
 Only the commands that consist of a single request are available.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from consensus_lab.language.bad_input import BadInput

@@ -6,8 +6,6 @@ history with plain reads is judged more strictly than ZooKeeper promises. An err
 watches are left out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 from dataclasses import dataclass
 from typing import Any, NamedTuple

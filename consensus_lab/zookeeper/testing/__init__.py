@@ -13,8 +13,6 @@ pytest imports this module in every run, so it imports the others only when they
 imported before any test, because it binds the real clock.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from importlib import import_module
 from typing import TYPE_CHECKING, Any

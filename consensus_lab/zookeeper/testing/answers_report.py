@@ -1,7 +1,5 @@
 """The results of `lose_each_answer`, both as values and as a report for the user."""
 
-from __future__ import annotations
-
 import subprocess
 import traceback
 from collections.abc import Iterator

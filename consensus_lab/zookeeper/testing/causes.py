@@ -1,7 +1,5 @@
 """Finds what lies behind the error of a user's test: a lost connection, or a session that has timed out."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.language.sentences import tr

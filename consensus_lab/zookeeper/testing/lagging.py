@@ -6,8 +6,6 @@ first, which would hide a missing `sync`. The relay therefore reads the nodes ju
 later gives those answers to the client. The write itself is not delayed, so nobody can wait for it in vain.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from itertools import count, product

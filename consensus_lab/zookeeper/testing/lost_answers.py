@@ -11,8 +11,6 @@ From then on, the shape of that request is "create /jobs/<any random name>".
 If all these runs pass, each write after which the client has read without `sync` gets one more run, with stale reads.
 """
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Callable, Iterable, Iterator

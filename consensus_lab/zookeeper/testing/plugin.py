@@ -4,8 +4,6 @@ pytest imports this module in every run, also in projects that never use ZooKeep
 a test asks for a fixture. (PYTEST_DONT_REWRITE: there is no assertion here.)
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Generator, Iterator

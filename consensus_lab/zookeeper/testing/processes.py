@@ -4,8 +4,6 @@ Nothing may stay behind, however the test's process ends. So each server ends wh
 and one more process, the `janitor`, then removes the folder.
 """
 
-from __future__ import annotations
-
 import atexit
 import os
 import re

@@ -5,8 +5,6 @@ which go on calling the address that they were given. Each run's relay has new p
 later runs. And the relay sees the requests to all servers of an ensemble in one order.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -1,7 +1,5 @@
 """What a test can do to its server or its ensemble. The faults themselves are in `serve/faults`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from datetime import datetime, timedelta

@@ -1,7 +1,5 @@
 """The real clock and the real disk, also in a test that uses freezegun or pyfakefs."""
 
-from __future__ import annotations
-
 import sys
 import time
 from contextlib import AbstractContextManager, nullcontext

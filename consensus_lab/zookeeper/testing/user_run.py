@@ -4,8 +4,6 @@ Most of this module finds out which of the user's lines is waiting, for the repo
 and coroutines, partly through private attributes of Python and kazoo. If one is missing, the report only says less.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextvars

@@ -11,8 +11,6 @@ module has the format of the tokens and the client's side. The server's side is 
 consensus_lab/zookeeper/serve/security/sasl.py. (Apache: ZooKeeperSaslClient.java.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from hashlib import md5

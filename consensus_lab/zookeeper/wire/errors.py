@@ -1,7 +1,5 @@
 """The error codes of the protocol. (Apache: KeeperException.java, Code.)"""
 
-from __future__ import annotations
-
 from enum import IntEnum
 
 

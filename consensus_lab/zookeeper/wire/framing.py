@@ -5,8 +5,6 @@ payload, this module knows only the headers and the end mark of a multi, which b
 sides need. (Apache: NIOServerCnxn.java, ClientCnxnSocketNIO.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 

@@ -18,8 +18,6 @@ length is checked before memory is allocated. This module does not depend on the
 of a record. (Apache: BinaryInputArchive.java, BinaryOutputArchive.java.)
 """
 
-from __future__ import annotations
-
 import re
 import struct
 from collections.abc import Callable
@@ -31,7 +29,6 @@ from typing import (
     Any,
     ClassVar,
     Protocol,
-    TypeVar,
     dataclass_transform,
     get_args,
     get_origin,
@@ -46,7 +43,6 @@ first) has no effect here: a buffer cannot be longer than its frame. Records fro
 have no limit.
 """
 
-T = TypeVar("T")
 
 # The types of a record's fields. The text in each annotation selects the encoding.
 Boolean = Annotated[bool, "boolean"]
@@ -54,7 +50,7 @@ Int = Annotated[int, "int"]
 Long = Annotated[int, "long"]
 Buffer = Annotated[bytes, "buffer"]
 Ustring = Annotated[str, "ustring"]
-Vector = Annotated[tuple[T, ...], "vector"]
+type Vector[T] = tuple[T, ...]
 
 
 class JuteError(Exception):
@@ -296,12 +292,12 @@ def _codec(annotation: Any) -> tuple[Reader, Writer]:
 
 def _nullable_codec(annotation: Any) -> tuple[Reader, Writer]:
     """Return a reader and a writer that let a null pass."""
+    if get_origin(annotation) is Vector:
+        (element_annotation,) = get_args(annotation)
+        return _vector_codec(element_annotation)
     if get_origin(annotation) is not Annotated:
         return _record_codec(annotation)
-    python_type, jute_type = get_args(annotation)  # such as int and "long"
-    if jute_type == "vector":
-        element_annotation, _ = get_args(python_type)  # from tuple[Element, ...]
-        return _vector_codec(element_annotation)
+    _, jute_type = get_args(annotation)  # such as int and "long"
     return _PRIMITIVE_CODECS[jute_type]
 
 

@@ -1,7 +1,5 @@
 """Java's integers, for the places where clients can see their overflow or sign."""
 
-from __future__ import annotations
-
 INT_MASK = 0xFFFFFFFF
 LONG_MASK = 0xFFFFFFFFFFFFFFFF
 MAX_INT = 2**31 - 1

@@ -1,7 +1,5 @@
 """Validates the paths of nodes, and finds their parents. (Apache: PathUtils.java.)"""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

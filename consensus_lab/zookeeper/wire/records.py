@@ -4,8 +4,6 @@ Each section here corresponds to one module there. The fields have Apache's name
 Python's spelling, and they are encoded in the order of their declaration.
 """
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.wire.jute import (
     Boolean,
     Buffer,

@@ -1,7 +1,5 @@
 """A viewer's crash happens as the picture shows it: the node's messages survive exactly if they have been drawn."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """A crash while sending is one fault that the protocol allows for. Both menus offer it, and no digit moves."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.language.bad_input import BadInput

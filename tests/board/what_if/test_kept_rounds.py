@@ -1,7 +1,5 @@
 """The rounds that a class has seen keep their numbers, whatever makes the board build its deck again."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.sim import Crash, Deliver, Pause

@@ -1,7 +1,5 @@
 """Every later fault, repair and request of a story happens in a branch, or one caption says that it won't."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.board.following import Following, LeftOut

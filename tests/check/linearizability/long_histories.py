@@ -1,7 +1,5 @@
 """Long histories of busy clients, with one wrong answer or none."""
 
-from __future__ import annotations
-
 import random
 from dataclasses import replace
 

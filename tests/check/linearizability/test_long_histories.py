@@ -1,7 +1,5 @@
 """A long history gets its verdict at once, and then a short excerpt that is a true counterexample."""
 
-from __future__ import annotations
-
 import importlib
 from dataclasses import replace
 from pathlib import Path

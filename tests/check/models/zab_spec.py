@@ -6,8 +6,6 @@ and is searched by a few lines of its own. Each action is named after the specif
 there (a disjunction with two true sides) is generated twice here, so that the counts can be compared with TLC's.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 
 from tests.check.models.zab_spec_failures import Bounds, elect, go_back_to_election, restart, timeout

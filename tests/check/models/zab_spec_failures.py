@@ -3,8 +3,6 @@
 These are the steps that move several servers at once: a leader that loses its quorum takes its learners with it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 Each is named after the specification's. A transaction is its zxid and its value: who acknowledged it does not count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from itertools import combinations, product
 from typing import NamedTuple

@@ -4,8 +4,6 @@ Servers are numbered from 0. The variables are the specification's, gathered by 
 most one record a server are tuples with one place for each. It knows nothing of when anything may happen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 

@@ -5,8 +5,6 @@ LOOKING there, with what its disk holds. A server whose connection has broken wi
 and is at the end of its role already: so a broken connection is lost on both ends at once, as in Zab.tla.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import cached_property
 from typing import Any

@@ -4,8 +4,6 @@ A snapshot says what the state is, not which transactions have led to it; a hist
 the application here is another one, together with the list of all that was applied to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any

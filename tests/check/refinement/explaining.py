@@ -4,8 +4,6 @@ It looks for a shortest way from the state before to the state after, over the a
 What two states must agree in is their `essence`: all that has a bearing on what can still happen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from functools import lru_cache

@@ -1,7 +1,5 @@
 """Runs of our ZAB held against Zab.tla, step by step, and what is found when one cannot be explained."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 

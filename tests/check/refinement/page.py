@@ -1,7 +1,5 @@
 """The end of the page "Beside TLA+", on Zab.tla: what each rule of ours comes to there, and every difference."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from tests.check.refinement.differences import DIFFERENCES

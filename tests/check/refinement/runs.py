@@ -1,7 +1,5 @@
 """The runs that are held against Zab.tla: the stories of the course, walks at random, and every short schedule."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 

@@ -5,8 +5,6 @@ proposals with their commits, then NEWLEADER), and a learner keeps some of them 
 only keeps in mind it has not yet taken, in the words of the specification: so a stream begins with that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any

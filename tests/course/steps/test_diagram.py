@@ -1,7 +1,5 @@
 """The diagram at ZAB's ending agrees with real runs, and calls only those rules the learner's that have passed."""
 
-from __future__ import annotations
-
 import sys
 from itertools import pairwise
 from pathlib import Path

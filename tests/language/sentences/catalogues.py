@@ -1,7 +1,5 @@
 """Keeps the catalogues equal to the English sentences of the project. Each area has a file for each language."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping
 from difflib import get_close_matches
 from functools import partial

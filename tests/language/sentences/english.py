@@ -1,7 +1,5 @@
 """Finds the English sentences of the project: in its stories, and where its code calls `tr`."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import re

@@ -1,7 +1,5 @@
 """The English sentences that the build of the site puts into its pages."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@
 watch what really happens. `all_translated` is exact, and `english_phrases` also finds text that bypasses `tr`.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """A role whose process is killed by SIGKILL once the commit record is on its disk, before anything leaves."""
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Two-phase commit by processes of the operating system: real sockets, real fsync, real SIGKILL."""
 
-from __future__ import annotations
-
 import signal
 import subprocess
 import sys

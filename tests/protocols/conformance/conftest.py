@@ -1,7 +1,5 @@
 """Every test of this suite is asked of both buses: of the simulated one under a few seeds, and of real TCP."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from pathlib import Path
 

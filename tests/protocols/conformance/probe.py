@@ -1,7 +1,5 @@
 """The probe: a process that does as its client orders and remembers all it hears."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any

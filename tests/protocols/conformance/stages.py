@@ -3,8 +3,6 @@
 What a test may do on either is the same, and so is what it may see.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from abc import ABC, abstractmethod

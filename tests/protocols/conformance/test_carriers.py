@@ -1,7 +1,5 @@
 """One protocol runs unchanged on the three carriers of the message bus: the simulator, the checker and TCP."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import closing
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An election ends alike on both buses: at the start, after a leader is lost, and for who comes late or observes."""
 
-from __future__ import annotations
-
 from consensus_lab.protocols.election import cast
 from consensus_lab.protocols.election.messages import Elected, LeaderLost, State
 from tests.protocols.conformance.conftest import StageOf

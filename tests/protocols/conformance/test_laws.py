@@ -1,7 +1,5 @@
 """The laws of the house on both buses: effects in order, force before you speak, and timers as messages."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Append, CancelTimer, Decide, Force, Note, Send, SetTimer
 from tests.protocols.conformance.conftest import StageOf
 from tests.protocols.conformance.probe import probes

@@ -1,7 +1,5 @@
 """What both buses promise about messages, links and their loss."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.kernel import CLIENT, Links, Send

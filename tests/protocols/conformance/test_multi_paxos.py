@@ -1,7 +1,5 @@
 """A log is replicated alike on both buses: in calm, after crashes, by snapshots, and to whoever asks for a read."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.multi_paxos import READS, cast

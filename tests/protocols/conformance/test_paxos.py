@@ -1,7 +1,5 @@
 """Paxos ends alike on both buses: one value, learned by all, whichever way they learn, and whoever crashes."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.paxos import LEARNING, RETRY, cast

@@ -1,7 +1,5 @@
 """Three-phase commit ends alike on both buses, in every variant, with any votes, and without its coordinator."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.three_phase_commit import VARIANTS, cast

@@ -1,7 +1,5 @@
 """Two-phase commit ends alike on both buses, in every variant and with any votes."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.two_phase_commit import VARIANTS, cast

@@ -1,7 +1,5 @@
 """ZAB ends alike on both buses: an epoch, writes in one order, a leader that is lost, and a disk that is cut short."""
 
-from __future__ import annotations
-
 from consensus_lab.protocols.zab import cast
 from consensus_lab.protocols.zab.messages import (
     CurrentEpoch,

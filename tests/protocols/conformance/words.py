@@ -1,7 +1,5 @@
 """What the probes of the conformance suite say, and are told to do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel import Address, message

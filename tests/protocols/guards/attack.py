@@ -1,7 +1,5 @@
 """Plays stories and random runs, and reports the first invariant that they violate."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path

@@ -5,8 +5,6 @@ comprehension, one part of an `and`, or the bound in a `min` or `max`. The rules
 classes that its rules card describes.
 """
 
-from __future__ import annotations
-
 import ast
 import copy
 import inspect

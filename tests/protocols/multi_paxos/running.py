@@ -1,7 +1,5 @@
 """How the tests of Multi-Paxos reach a situation, and what they hold every step on the way to."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

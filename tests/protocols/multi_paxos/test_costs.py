@@ -1,7 +1,5 @@
 """What a command costs, measured from traces, against the textbook's formula (N15)."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.kernel import Cost

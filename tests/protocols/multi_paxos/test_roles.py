@@ -1,7 +1,5 @@
 """Acceptor, replica and leader rule by rule: what the papers say of each, asked of a server by itself."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

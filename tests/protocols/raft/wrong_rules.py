@@ -1,7 +1,5 @@
 """With the variants of the library, these break each rule of Raft once."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.kernel import Address, Context

@@ -9,8 +9,6 @@ A failure is written as words such as "aL", each of which cuts one direction: he
 and a, b, c and d are the others.
 """
 
-from __future__ import annotations
-
 import random
 from collections.abc import Callable
 from dataclasses import dataclass, replace

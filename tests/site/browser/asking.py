@@ -1,7 +1,5 @@
 """Asks the simulator of a figure as the page's worker does."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

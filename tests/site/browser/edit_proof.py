@@ -7,8 +7,6 @@ larger bounds, and several times the budget. Our wrong answers need no oracle. I
 verdict must also be listed in `harmless_edits`.
 """
 
-from __future__ import annotations
-
 import argparse
 import sys
 import time

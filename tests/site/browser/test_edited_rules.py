@@ -1,7 +1,5 @@
 """The editor offers the rules of a story, and a changed rule runs in the place of the original."""
 
-from __future__ import annotations
-
 import gc
 import re
 

@@ -1,7 +1,5 @@
 """The playground's boards, and what can be done to any run: each result is a run that a link and a file repeat."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A figure that was taken over goes on as the reader chooses, and shows what the built figure shows."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

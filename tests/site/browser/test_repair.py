@@ -1,7 +1,5 @@
 """The repair of a figure's faulty rule: the editor opens on it, the faults happen again, and a verdict follows."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.course.steps.files import steps_of

@@ -1,7 +1,5 @@
 """Every schedule of a figure is searched from what the reader sees, and the verdict claims no more than was judged."""
 
-from __future__ import annotations
-
 import re
 from functools import partial
 

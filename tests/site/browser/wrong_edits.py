@@ -1,7 +1,5 @@
 """Edits of every rule that a figure offers, as a reader would type them: our wrong answers, and mechanical ones."""
 
-from __future__ import annotations
-
 import ast
 import dataclasses
 import inspect

@@ -1,7 +1,5 @@
 """What the tests of the chapters on guarantees and recipes share."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

@@ -5,8 +5,6 @@ not counted, and the tour is counted by itself. On the site, a story rests on on
 itself; the learner reads those rounds, and passes over the figures outside of the steps.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from typing import NamedTuple

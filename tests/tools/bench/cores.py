@@ -5,8 +5,6 @@ The column `helpers` has the most processes that a search has forked. With none,
 process, so their ratio shows only how much the machine's speed varies.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -13,8 +13,6 @@ With SHARE=0.1 the last three have a tenth of their size. With ``--markdown``, a
 ``python -m tests.tools.bench.ensemble --markdown``, the tables are printed as Markdown.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 from collections.abc import Callable

@@ -8,8 +8,6 @@ our last release stand in the place of Apache's. This is the part `load` of `ens
 `multi-paxos` do the same with servers on those logs, always beside our last release.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

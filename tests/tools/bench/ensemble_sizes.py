@@ -4,8 +4,6 @@ The figures are processor times and peaks of resident memory, which hardly depen
 have a heap of up to 1.5 GB, and fill much of it before they collect garbage: their peaks are not what they need.
 """
 
-from __future__ import annotations
-
 import os
 import re
 import shutil

@@ -9,8 +9,6 @@ Run: ``make bench ARGS=fixture``; it takes two minutes. $PARTS chooses, as in PA
 All are medians, in ms by the clock, with compiled modules. With ``--markdown`` the tables are printed for the site.
 """
 
-from __future__ import annotations
-
 import importlib.util
 import json
 import os

@@ -5,8 +5,6 @@ things are changed in it. It listens on free ports on loopback, without an admin
 for its port with TLS, which no test here uses: that would need pyOpenSSL and pyjks, and take longer.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import random

@@ -5,8 +5,6 @@ The goals: under 3 s of processor time for an exercise, under 10 s for a lesson,
 for half of the exercises.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import statistics

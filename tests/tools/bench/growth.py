@@ -6,8 +6,6 @@ a user's wait. A screen is opened, gets some keys, and is timed when it has noth
 ``python -m tests.tools.bench.growth WORD ...`` runs only the cases that have one of these words in their name.
 """
 
-from __future__ import annotations
-
 import os
 import resource
 import signal

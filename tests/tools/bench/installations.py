@@ -4,8 +4,6 @@ Our own environment would flatter us, because the plugins of our test tools slow
 the empty one with which we compare. The two installers differ too: pip compiles every module, and uv compiles none.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

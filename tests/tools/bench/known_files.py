@@ -4,8 +4,6 @@ The goal: `learn pack` and `grade` take about as long with 300 known files as wi
 gone.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

@@ -4,8 +4,6 @@ The languages take turns, so a machine whose speed changes slows both alike. The
 parses the catalogs, so it is reported by itself.
 """
 
-from __future__ import annotations
-
 import os
 import pty
 import signal

@@ -3,8 +3,6 @@
 Run: ``python -m tests.tools.bench.linearizability``.
 """
 
-from __future__ import annotations
-
 import random
 import time
 from collections.abc import Sequence

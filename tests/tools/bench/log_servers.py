@@ -1,7 +1,5 @@
 """Servers on a replicated log, of this version or of the last release, as `ensemble_load` needs them."""
 
-from __future__ import annotations
-
 import json
 import subprocess
 import sys

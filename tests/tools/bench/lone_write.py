@@ -6,8 +6,6 @@ often the two versions take turns, and $WRITES how long.
 Each cell has the median of the rounds, and in brackets their range.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 import signal

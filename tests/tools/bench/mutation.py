@@ -1,7 +1,5 @@
 """Mechanical mutation: every way to drop a condition, change a comparison, forget a write or leave a field stale."""
 
-from __future__ import annotations
-
 import ast
 import copy
 from collections.abc import Iterator

@@ -4,8 +4,6 @@ All three hosts share one process and one event loop, so the figure is for one c
 ``python -m tests.tools.bench.net``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 import tempfile

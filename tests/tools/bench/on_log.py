@@ -3,8 +3,6 @@
 A client overwrites one node again and again, and the ensemble is restarted in between. Run: ``make bench ARGS=on_log``.
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ Each start follows one of an empty Textual app, so that both meet the same load.
 It needs uv.
 """
 
-from __future__ import annotations
-
 import os
 import tempfile
 import time

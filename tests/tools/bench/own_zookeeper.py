@@ -7,8 +7,6 @@ $RELEASE names another release, from 0.8.0 on. $PARTS chooses parts, as in PARTS
 requests, and $ROUNDS says how often the sides take turns.
 """
 
-from __future__ import annotations
-
 import os
 import shlex
 import shutil

@@ -8,8 +8,6 @@ All rules are the lessons' solutions. In the browser, the time includes the repl
 it is that of the tests, in a warm process that does not fork. The times are by the clock, so the machine must be idle.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

@@ -5,8 +5,6 @@ clock. The CPU time beside it includes the second process, in which the tests ru
 before each run. The runs take turns, so that a busy machine slows all of them alike. It needs uv.
 """
 
-from __future__ import annotations
-
 import resource
 import shutil
 import subprocess

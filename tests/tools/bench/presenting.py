@@ -4,8 +4,6 @@ A click in the speaker's terminal is compared with the same click on the project
 lecture again. Each time ends when the projector draws the expected words.
 """
 
-from __future__ import annotations
-
 import os
 import statistics
 import tempfile

@@ -11,8 +11,6 @@
 Every module tests/tools/bench/projects_NAME.py is a further part NAME, with a function `main`.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import resource

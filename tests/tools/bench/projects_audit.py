@@ -15,8 +15,6 @@ The folder `audit` has two files for each project.
   stage does not catch it, `survives` says why.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import tempfile

@@ -5,8 +5,6 @@ file contains PART. The clues of `narrator/suspects.py` were tuned on these same
 often. And a rule that runs all the time counts in every step that runs it, also where its mistake does no harm.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 import tempfile

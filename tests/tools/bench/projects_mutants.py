@@ -10,8 +10,6 @@ a change to the grader. A mutant stops at its first refutation, which is not sho
 left out.
 """
 
-from __future__ import annotations
-
 import json
 import multiprocessing
 import os

@@ -5,8 +5,6 @@ depends on other programs. Run: ``python -m tests.tools.bench.projects_own_zooke
 generator.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

@@ -8,8 +8,6 @@ would take a day. So each bug plays all strategies once, and a strategy that ref
 needs a strategy if no other strategy refutes it, and no other check of the project does.
 """
 
-from __future__ import annotations
-
 import sys
 import tempfile
 from collections import defaultdict

@@ -10,8 +10,6 @@ A bug's report is that of its first failed test. Its mark is right if the marked
 changed. As in the part `marks`, a method that runs all the time counts also where its mistake does no harm.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

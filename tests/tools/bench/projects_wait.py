@@ -5,8 +5,6 @@ known bug, and stops it at the first line that says "failed". The figure means s
 ``compare``, each bug is also graded to its end on one core and on all, and the two reports must agree.
 """
 
-from __future__ import annotations
-
 import json
 import signal
 import statistics

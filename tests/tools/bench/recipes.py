@@ -5,8 +5,6 @@ make it slower, and the ratio to kazoo should be at least 3. Run: ``make bench A
 each client is measured.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import tempfile

@@ -6,8 +6,6 @@ slows both alike. The released version is taken from the repository's history. I
 and tests.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

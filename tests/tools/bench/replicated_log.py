@@ -5,8 +5,6 @@ on a shared machine are mostly the machine's, it prints what a commit costs each
 ``python -m tests.tools.bench.replicated_log zab`` measures one protocol alone.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

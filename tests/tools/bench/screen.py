@@ -6,8 +6,6 @@ On the board, a round of that trace and of every story is to be drawn in under 2
 A trace of 100,000 events must open in under 3 s; the processor time beside it does not depend on what else runs.
 """
 
-from __future__ import annotations
-
 import fcntl
 import gc
 import os

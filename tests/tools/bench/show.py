@@ -6,8 +6,6 @@ printed, never asserted: a line at least every three minutes, and a summary at t
 needs Linux.
 """
 
-from __future__ import annotations
-
 import fcntl
 import os
 import pty

@@ -3,8 +3,6 @@
 Run: ``python -m tests.tools.bench.sweep``.
 """
 
-from __future__ import annotations
-
 import time
 
 from consensus_lab.course.sweep import Engine, Pool, Serial, Sweep, Work

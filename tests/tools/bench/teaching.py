@@ -5,8 +5,6 @@ alone, once from a tidy folder and once from a folder full of other files. Writi
 compared with grading the same class.
 """
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Each design is a file wrong_answers_NAME.py in its project's folder. The file wr
 bugs as edits of the text, so that each is graded as the single file that a student would hand in.
 """
 
-from __future__ import annotations
-
 import ast
 import tomllib
 from dataclasses import dataclass

@@ -8,8 +8,6 @@ The versions take turns, so a machine whose speed changes slows both alike. Each
 own tests. The time by the clock is what a user waits, but it means little unless the machine is idle.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import resource

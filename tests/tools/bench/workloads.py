@@ -4,8 +4,6 @@ Prints the work done in a second of processor time, other processes included. So
 released version has.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import tempfile

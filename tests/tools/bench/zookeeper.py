@@ -11,8 +11,6 @@ The last release of our own server takes part in each round, too, and the last t
 With AGAINST=release it stands in the place of Apache's server, which is quicker and shows all of its figures.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

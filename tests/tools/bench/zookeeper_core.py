@@ -5,8 +5,6 @@ durable at once. Run: ``python -m tests.tools.bench.zookeeper_core``; with ``--p
 goes.
 """
 
-from __future__ import annotations
-
 import cProfile
 import sys
 import time

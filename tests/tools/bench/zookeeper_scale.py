@@ -5,8 +5,6 @@ Needs java, Debian's package zookeeper (or the jars of any 3.x in the folder $ZK
 clock: both are printed. Run: ``make bench ARGS=zookeeper_scale``; $PARTS chooses, as in PARTS=start,idle.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import os

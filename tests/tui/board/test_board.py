@@ -1,7 +1,5 @@
 """The board, without a screen: rounds, questions, faults on a branch, failing runs, and what fits into the window."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

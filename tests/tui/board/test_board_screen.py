@@ -1,7 +1,5 @@
 """The board on the screen: its keys and clicks, the way to the step view and back, and the start page."""
 
-from __future__ import annotations
-
 import pytest
 from textual import events
 

@@ -1,7 +1,5 @@
 """Whichever of its menu entries, dialogs and keys a teacher chooses, the board goes on and shows its own branch."""
 
-from __future__ import annotations
-
 from collections import Counter
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The free board on the screen: what-if menus, typed lines, running by itself, saving, and keys of other layouts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

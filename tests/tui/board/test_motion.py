@@ -1,7 +1,5 @@
 """Motion and details on the board's screen. The tests advance the motion themselves, so its timer never fires."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.tui.app import SteppingApp

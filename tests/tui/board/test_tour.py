@@ -1,7 +1,5 @@
 """The opening tour on the screen, and its place on the start page."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.language.catalogue import speaking

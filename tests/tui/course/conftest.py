@@ -1,7 +1,5 @@
 """Each test of the steps has its own working folder and its own home."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

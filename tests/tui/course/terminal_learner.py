@@ -1,7 +1,5 @@
 """A learner who takes steps in a real terminal. The steps' own data says what the screen must show."""
 
-from __future__ import annotations
-
 import os
 import shlex
 import signal

@@ -5,8 +5,6 @@ The units' steps drive a walk, and it takes the default choice at every ending. 
 makes a wrong move at every turn, and runs a wrong rule in every exercise. Once, the program is killed in mid-line.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 

@@ -1,7 +1,5 @@
 """The ways on from an ending, from the start page and from `learn`. test_core_path.py runs the real child commands."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import nullcontext
 from itertools import product

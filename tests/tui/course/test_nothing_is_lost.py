@@ -4,8 +4,6 @@ The test finds the rule in the file by the text around it, and asks Python's par
 the code that cuts the file.
 """
 
-from __future__ import annotations
-
 import ast
 import shutil
 from pathlib import Path

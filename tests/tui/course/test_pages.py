@@ -1,7 +1,5 @@
 """The pages of the steps, without a screen: their order, what they keep covered, and that they fit 80x24."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

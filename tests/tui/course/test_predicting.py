@@ -1,7 +1,5 @@
 """A step's predictions are answered with keys, stored in exercise.py, and graded by the exercise's tests."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from pathlib import Path

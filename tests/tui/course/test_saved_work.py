@@ -1,7 +1,5 @@
 """The editor's text and exercise.py stay the same, and neither ever loses what a learner has written."""
 
-from __future__ import annotations
-
 import shutil
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The start page: the path, its marks, and the ways from it to everything else."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

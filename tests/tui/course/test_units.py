@@ -1,7 +1,5 @@
 """Units that draw on several lessons, the second entrance, the shell, and first attempts outside the steps."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Text that the disk refuses is never dropped in silence, however the learner leaves."""
 
-from __future__ import annotations
-
 import signal
 from contextlib import suppress
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """The editor on the screen: its keys, and what a learner sees for each way in which a rule can go wrong."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections.abc import AsyncIterator

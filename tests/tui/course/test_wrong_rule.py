@@ -1,7 +1,5 @@
 """What the screen shows after a failed test: one run's sentence and picture, and the way to a run that ends in harm."""
 
-from __future__ import annotations
-
 import pytest
 from textual import events
 

@@ -1,7 +1,5 @@
 """A lecture on a projector without a terminal, and its speakers. The test says when each of them polls."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """The diagram's drawing: every arrow whole, every label whole, whatever the width and the protocol."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

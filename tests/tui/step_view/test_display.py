@@ -1,7 +1,5 @@
 """Processes offer panes of their own: a tree, and a program with the names of those who run it beside its lines."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

@@ -1,7 +1,5 @@
 """Every key of the stepping screen has its effect, whichever pane has the focus."""
 
-from __future__ import annotations
-
 from itertools import cycle
 from pathlib import Path
 

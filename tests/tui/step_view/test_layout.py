@@ -1,7 +1,5 @@
 """A larger window never shows less, and every pane can be reached."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

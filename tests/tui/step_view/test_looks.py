@@ -1,7 +1,5 @@
 """How the screen looks: golden text at three sizes, the panes, the dialogs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

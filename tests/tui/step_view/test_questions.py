@@ -1,7 +1,5 @@
 """Why something is so, and why something has not happened yet."""
 
-from __future__ import annotations
-
 import pytest
 from textual.widgets import SelectionList
 

@@ -1,7 +1,5 @@
 """The stepping screen at work: going on and back, branching, mouse, palette, themes."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from unittest.mock import patch

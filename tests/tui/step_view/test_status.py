@@ -1,7 +1,5 @@
 """The lines below the bar say who waits for whom, where quorums meet and what the run has cost, at every width."""
 
-from __future__ import annotations
-
 import pytest
 from textual.theme import BUILTIN_THEMES
 

@@ -1,7 +1,5 @@
 """What the panes of the step view say: whole words, and only what is true of the history in sight."""
 
-from __future__ import annotations
-
 import pytest
 from rich.text import Text
 from textual.theme import BUILTIN_THEMES

@@ -1,7 +1,5 @@
 """The desk: every key's meaning, without a screen."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.kernel import Links

@@ -1,7 +1,5 @@
 """A connect string names servers and perhaps a root, or a sentence says what is wrong with it."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.language.bad_input import BadInput

@@ -1,7 +1,5 @@
 """The ring of servers: each is tried before any is tried again, and a lost one is tried last."""
 
-from __future__ import annotations
-
 from hypothesis import given
 from hypothesis import strategies as st
 

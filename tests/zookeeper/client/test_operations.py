@@ -1,7 +1,5 @@
 """What the client writes and reads by a struct of its own is what the general codec writes and reads."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

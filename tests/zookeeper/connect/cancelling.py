@@ -1,7 +1,5 @@
 """Cancels a call at a certain moment."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Coroutine
 from typing import Any

@@ -1,7 +1,5 @@
 """For each recipe, a use that returns at once and a call that has to wait. `zk.Lock` is the kind like kazoo's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from functools import partial

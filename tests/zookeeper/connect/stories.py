@@ -1,7 +1,5 @@
 """Plays a story with a client on a server of ours, below a node that belongs to that story alone."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import asynccontextmanager

@@ -1,7 +1,5 @@
 """An error of the client names its cause and the way out, once and in the right place."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

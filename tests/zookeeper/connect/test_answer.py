@@ -1,7 +1,5 @@
 """An answer serves as a future and as a coroutine, in any order, and an error of the client is one of kazoo's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from itertools import product

@@ -1,7 +1,5 @@
 """What a user of kazoo writes works, or gets a sentence that says what to write."""
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import subprocess

@@ -1,7 +1,5 @@
 """Functions that the client calls: watchers, listeners, DataWatch and ChildrenWatch, and those that `retry` repeats."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from typing import Any

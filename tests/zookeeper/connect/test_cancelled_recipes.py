@@ -1,7 +1,5 @@
 """Every recipe, cancelled while it begins and while it is held: the task ends without a server, and no node stays."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable
 from contextlib import AbstractAsyncContextManager, asynccontextmanager

@@ -1,7 +1,5 @@
 """The client on real sockets, over a server of ours: calls, watches, lost connections and sessions that end."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A wait that has ended leaves no watch, no node and no memory. `--soak -s` prints the figures of 10,000 calls."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import inspect

@@ -1,7 +1,5 @@
 """`zk.Lock(...)` and the like behave as kazoo's recipes, but for the differences that the client's page lists."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from typing import Any

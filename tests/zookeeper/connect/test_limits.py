@@ -1,7 +1,5 @@
 """A number or a path past a limit gets a sentence, and one below the limit works."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

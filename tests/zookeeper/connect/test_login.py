@@ -1,7 +1,5 @@
 """The client proves who it is by SASL, on our server and on Apache's."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every recipe in the states that long use brings: no numbers left, an expired session, a path that was deleted."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable
 from contextlib import nullcontext

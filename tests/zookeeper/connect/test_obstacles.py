@@ -1,7 +1,5 @@
 """The client does not repeat for ever what cannot succeed."""
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """`asyncio.run_coroutine_threadsafe(call, loop)` works for every call."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A recipe runs in many clients at once, and two that hold one thing at a time are seen."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Recipes in a program with several tasks: many run in one client at once, and some are cancelled."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any

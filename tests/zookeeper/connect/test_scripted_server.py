@@ -1,7 +1,5 @@
 """The client against servers that follow a script: they are silent, refuse, lose answers, or are behind the others."""
 
-from __future__ import annotations
-
 import asyncio
 import struct
 from collections.abc import Awaitable, Callable

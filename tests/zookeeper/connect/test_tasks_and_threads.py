@@ -1,7 +1,5 @@
 """Calls as asyncio's tools take them, a queue that tasks share, and a transaction in a block."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import threading

@@ -1,7 +1,5 @@
 """The short ways say what the long ones would say."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

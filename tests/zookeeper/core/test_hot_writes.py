@@ -1,7 +1,5 @@
 """The short way of writes does what the general one does: two servers, one without it, are asked the same."""
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

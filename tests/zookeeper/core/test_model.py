@@ -4,8 +4,6 @@ The disk takes its time, so that some requests are judged while others still wai
 must give the server's tree; and no digest may differ from the one that was logged.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

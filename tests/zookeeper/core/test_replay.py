@@ -1,7 +1,5 @@
 """A learner's short way through transactions comes to the same tree as the general one."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Readers copy what arrives in pieces only a few times, and no transaction grows beyond what followers accept."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from types import SimpleNamespace

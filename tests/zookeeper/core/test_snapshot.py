@@ -1,7 +1,5 @@
 """Snapshots, byte for byte Apache's."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from contextlib import suppress

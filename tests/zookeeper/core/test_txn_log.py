@@ -1,7 +1,5 @@
 """The transaction log, byte for byte Apache's."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 import pytest

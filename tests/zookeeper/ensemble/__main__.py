@@ -4,8 +4,6 @@ ARGS gives other numbers: ``make test-ensemble ARGS='50 5'``. $ZK_JARS names a f
 of Apache ZooKeeper than the one that Debian's package installs.
 """
 
-from __future__ import annotations
-
 import argparse
 import itertools
 import logging

@@ -10,8 +10,6 @@ All servers have the same zoo.cfg, which names them zk1 to zk5. But each has its
 every other server leads to a proxy for that pair. All of this needs the addresses 127.0.0.0/8 of Linux's loopback.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import os

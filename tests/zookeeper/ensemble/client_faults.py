@@ -5,8 +5,6 @@ without them: until it writes, syncs or sets a watch. So a client that concludes
 lost always gets the misleading answer, if the servers can give it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import struct

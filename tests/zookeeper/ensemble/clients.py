@@ -1,7 +1,5 @@
 """Clients of an ensemble, which are closed whatever happens."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any

@@ -1,7 +1,5 @@
 """Curator's recipes on an ensemble of ours, if the jars in $ZK_JARS include Curator and `java` has a compiler."""
 
-from __future__ import annotations
-
 import os
 import shutil
 import subprocess

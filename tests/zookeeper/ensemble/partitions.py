@@ -4,8 +4,6 @@
 the servers. Everything disappears when the processes in it have ended.
 """
 
-from __future__ import annotations
-
 import logging
 import subprocess
 import tempfile

@@ -1,7 +1,5 @@
 """Finds the ZooKeeper programs that the chapters print, and runs them through the relay of a case."""
 
-from __future__ import annotations
-
 import ast
 import asyncio
 import io

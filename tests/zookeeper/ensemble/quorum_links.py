@@ -3,8 +3,6 @@
 Apache's servers and ours send the same packets, so the relays work for both.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

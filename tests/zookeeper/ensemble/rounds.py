@@ -1,7 +1,5 @@
 """Faults in turn under writers: nothing that was acknowledged is lost, and in the end all trees are equal."""
 
-from __future__ import annotations
-
 import threading
 from contextlib import suppress
 

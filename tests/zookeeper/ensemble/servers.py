@@ -1,7 +1,5 @@
 """Ensembles of real processes on loopback: ours and Apache's servers in any mix, which a test may kill and pause."""
 
-from __future__ import annotations
-
 import os
 import re
 import signal

@@ -3,8 +3,6 @@
 Each scenario gets the recipe's class, the client under test, and the case, whose bystander plays everybody else.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
 from contextlib import asynccontextmanager, suppress

@@ -3,8 +3,6 @@
 `tests/zookeeper/quorum/test_broken_rules.py` breaks every rule of the lessons, in simulated servers of the same class.
 """
 
-from __future__ import annotations
-
 import signal
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Sessions that only their own server knows, until they need to be known to all."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

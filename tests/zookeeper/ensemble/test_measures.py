@@ -1,7 +1,5 @@
 """An ensemble tells its operators the same under the same names, whether its servers are ours or Apache's."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

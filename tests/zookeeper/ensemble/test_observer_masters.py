@@ -1,7 +1,5 @@
 """Observers that follow a follower: the leader does not know them, and their clients notice no difference."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

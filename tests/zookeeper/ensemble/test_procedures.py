@@ -1,7 +1,5 @@
 """The procedures of the page "Operating an ensemble", step by step on real servers."""
 
-from __future__ import annotations
-
 import shutil
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Servers that prove to each other who they are: by certificates, by passwords, and by both."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A server that is cut off from the others: clients that accept this can read, and find one that writes later."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from pathlib import Path

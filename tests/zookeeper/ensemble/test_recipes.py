@@ -1,7 +1,5 @@
 """kazoo's lock, election and queue go on while servers are killed, and their clients move with their sessions."""
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from pathlib import Path

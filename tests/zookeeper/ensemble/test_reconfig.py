@@ -1,7 +1,5 @@
 """Servers leave, join and change their roles in ensembles of ours and Apache's servers, while clients write."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from pathlib import Path
 from typing import Any

@@ -3,8 +3,6 @@
 Server 3 is the one that falls behind. It reaches the others through `Valves`, which stop its transfer halfway.
 """
 
-from __future__ import annotations
-
 import os
 import random
 import re

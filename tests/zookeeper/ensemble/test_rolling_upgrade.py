@@ -1,7 +1,5 @@
 """Apache's servers, or the last release's, are replaced by ours one after another on their data folders, and back."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

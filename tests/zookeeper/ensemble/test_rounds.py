@@ -1,7 +1,5 @@
 """Faults in turn on ensembles of ours and of Apache's servers. `make test-ensemble` plays 200, on every mix."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Sessions belong to the ensemble: they move between servers with what they own, and end when their client is gone."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Settings of an ensemble do what they do in Apache's servers: the same is asked of ours and of Apache's."""
 
-from __future__ import annotations
-
 import socket
 import subprocess
 import sys

@@ -4,8 +4,6 @@ Apache's servers matter here, because ours sync for a client that reconnects, wh
 are in this one file, so that they share an ensemble.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Relays that let only a certain number of bytes reach one server, so that a transfer stops in its middle."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections import Counter

@@ -3,8 +3,6 @@
 Only what differs between any two runs of one server is blanked: times of day, the ids of sessions, addresses.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from pathlib import Path

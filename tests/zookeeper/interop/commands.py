@@ -1,7 +1,5 @@
 """A command-line client, driven through its standard input by a test that waits for what it says."""
 
-from __future__ import annotations
-
 import os
 import selectors
 import subprocess

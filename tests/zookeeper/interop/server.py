@@ -1,7 +1,5 @@
 """Our server as users run it: `consensus-lab zk serve zoo.cfg`, a process of its own, that a test may kill."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

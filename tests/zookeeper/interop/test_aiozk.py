@@ -1,7 +1,5 @@
 """aiozk, the asyncio client, takes our server for ZooKeeper."""
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import AsyncIterator, Awaitable

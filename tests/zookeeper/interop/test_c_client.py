@@ -1,7 +1,5 @@
 """The C client (cli_mt of Debian's zookeeper-bin) cannot tell our server from Apache's."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -3,8 +3,6 @@
 Paths such as `a` and `/a/` are left out: Java refuses them, and ours reads them as kazoo does.
 """
 
-from __future__ import annotations
-
 import asyncio
 import subprocess
 from collections.abc import Awaitable, Callable

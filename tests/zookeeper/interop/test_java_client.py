@@ -1,7 +1,5 @@
 """Apache's own command line (zkCli.sh runs this class) cannot tell our server from Apache's."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

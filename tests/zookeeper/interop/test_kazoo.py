@@ -1,7 +1,5 @@
 """kazoo, the Python client with threads, takes our server for ZooKeeper."""
 
-from __future__ import annotations
-
 import queue
 import sys
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ there or neither; the server is killed when so many answers have come, and start
 are taken often, so that many a kill hits one.
 """
 
-from __future__ import annotations
-
 import random
 import threading
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """node-zookeeper-client, from npm, cannot tell our server from Apache's, and comes back to it after a restart."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

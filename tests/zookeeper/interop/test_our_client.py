@@ -3,8 +3,6 @@
 Then connections are cut and servers restarted under it: sessions, watches and identities live on.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Our recipes and Curator's on one path: the last column of the table in the chapter "In practice"."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Our recipes and kazoo's on one path of one server: the middle column of the table in "In practice"."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager

@@ -4,8 +4,6 @@ Two sessions send in turn, each a burst without waiting; whatever either of them
 the replies. Zxids are compared as they are: both servers began empty and were asked the same.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Iterator
 

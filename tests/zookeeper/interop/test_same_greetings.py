@@ -1,7 +1,5 @@
 """How sessions begin and are taken up again: our server says and does what Apache's does."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 

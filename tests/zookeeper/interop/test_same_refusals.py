@@ -1,7 +1,5 @@
 """What cannot be done, and what cannot even be read: our server refuses it as Apache's does, byte for byte."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator, Sequence
 from dataclasses import replace

@@ -3,8 +3,6 @@
 $ZK_JARS may name a folder with the jars of version 3.9, whose new options are then compared too.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

@@ -5,8 +5,6 @@ version is blanked, too: Debian's Apache is a 3.8, which says -1 in the header o
 What else differs by version, the tests do not ask. A set of names has no order: children and ephemerals are sorted.
 """
 
-from __future__ import annotations
-
 import re
 import struct
 import time

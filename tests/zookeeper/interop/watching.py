@@ -3,8 +3,6 @@
 One that came before would have to stay awake, on a server that forgets its clients within seconds.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 

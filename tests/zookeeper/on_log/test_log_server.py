@@ -1,7 +1,5 @@
 """Servers on a replicated log answer as a single server does, whatever the log repeats, and notice a broken log."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

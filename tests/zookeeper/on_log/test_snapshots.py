@@ -1,7 +1,5 @@
 """A server that loads a snapshot goes on exactly like one that has applied every entry."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -4,8 +4,6 @@ A process for each reader; it ends with the bytes that did it when a reader fail
 than 512 MiB. Usage: python -m tests.zookeeper.parsers [SECONDS] [READER ...]
 """
 
-from __future__ import annotations
-
 import subprocess
 import sys
 import tempfile

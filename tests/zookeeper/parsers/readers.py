@@ -1,7 +1,5 @@
 """Everything that reads bytes of strangers: each takes any bytes, and refuses them with its own error or not at all."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from contextlib import suppress

@@ -3,8 +3,6 @@
 `make fuzz` does the same for ten minutes, led by coverage.
 """
 
-from __future__ import annotations
-
 import tracemalloc
 
 import pytest

@@ -1,7 +1,5 @@
 """Clients of simulated servers: each writes, reads and watches one node, and remembers what it was told and when."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from random import Random
 

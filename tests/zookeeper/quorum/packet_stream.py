@@ -1,7 +1,5 @@
 """Reads one direction of the quorum port as a server does: packets, and a whole tree after each SNAP."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -6,8 +6,6 @@ This needs root, because it reads all packets of a network namespace that has on
 folder with the jars of another version. Each line of the file is one direction of one connection.
 """
 
-from __future__ import annotations
-
 import json
 import shutil
 import socket

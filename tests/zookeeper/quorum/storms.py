@@ -1,7 +1,5 @@
 """Storms over whole servers, with what ZooKeeper promises to its clients checked on the way and at the end."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterable
 from dataclasses import replace

@@ -4,8 +4,6 @@ The rule is replaced in the library's own class, so the servers are no subclass 
 second implementation of a rule would keep them right, and fail this test. Each run also goes well with the rule intact.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from typing import Any

@@ -1,7 +1,5 @@
 """Storms find servers that break a promise. Otherwise the checks of `storms` would prove nothing."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from random import Random
 from types import SimpleNamespace

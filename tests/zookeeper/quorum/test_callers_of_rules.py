@@ -1,7 +1,5 @@
 """What a real server adds to a rule of the election or of ZAB still happens when a learner's rule replaces that one."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Who may take how long to catch up with a leader, and how many observers are sent the tree at once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Ensembles whose members change under faults: the promises of other storms, and one configuration in the end."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from random import Random
 

@@ -1,7 +1,5 @@
 """A follower answers its clients with the same bytes as a single server, although a leader makes the transactions."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st

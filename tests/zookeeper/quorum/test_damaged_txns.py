@@ -1,7 +1,5 @@
 """A leader's transaction is refused in a sentence, or it can be applied: a learner could not restart with another."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

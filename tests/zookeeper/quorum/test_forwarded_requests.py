@@ -1,7 +1,5 @@
 """What the client of a follower is told, and what the audit logs say of it."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What Apache's leader and learner get from reading a socket in order and with time limits, one server at a time."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What a follower answers itself, and what it sends to its leader."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.zab.messages import REQUEST

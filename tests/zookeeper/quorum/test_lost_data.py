@@ -1,7 +1,5 @@
 """A server that has lost its disk counts for nothing until a leader has given it the data again."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The same as `test_whole_servers` and `test_changing_ensembles`, for many seeds."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.sim.conditions import STORMY

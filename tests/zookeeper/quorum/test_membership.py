@@ -1,7 +1,5 @@
 """The lines that say who belongs to an ensemble: every form, and back to the text that travels."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.language.bad_input import BadInput

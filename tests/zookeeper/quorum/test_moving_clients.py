@@ -1,7 +1,5 @@
 """A client loses its server while it waits for an answer, and connects to another one with its session."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.protocols.zab.invariants import peers

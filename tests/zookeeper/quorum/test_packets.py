@@ -1,7 +1,5 @@
 """Messages between servers as bytes and back, however the stream is cut; and what is refused."""
 
-from __future__ import annotations
-
 import struct
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """The parts of `QuorumPeer` keep their own state, and a subclass of an earlier release still has its say."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Which change of an ensemble a client may ask for, and what it is answered. Apache's servers give the same codes."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.zookeeper.quorum.membership import Membership, read_membership

@@ -3,8 +3,6 @@
 `record_apache.py` records them.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """A tree that no leader sends is refused with a sentence. Whole trees are read in `test_recorded_bytes`."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

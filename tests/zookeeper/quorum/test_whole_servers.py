@@ -1,7 +1,5 @@
 """Whole servers under faults: ZAB's invariants in every step, and what ZooKeeper promises to its clients."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.sim.conditions import STORMY

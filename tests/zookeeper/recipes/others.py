@@ -3,8 +3,6 @@
 `tests/zookeeper/interop` runs the libraries themselves, but can try only a few schedules.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, again

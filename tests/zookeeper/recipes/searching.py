@@ -6,8 +6,6 @@ After an expiry, a client begins a new session and goes on with the same object.
 restart. The clients write notes on what they have done, which cost no messages, and the claims read these.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, fields, replace
 from functools import partial

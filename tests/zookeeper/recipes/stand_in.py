@@ -6,8 +6,6 @@ The tests name the library's classes in many ways, so the plugin replaces method
 It leaves out the tests of features that the recipe's task never asked for, which `taught.TAUGHT` lists.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable
 from functools import partial, wraps

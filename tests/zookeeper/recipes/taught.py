@@ -4,8 +4,6 @@ A test may be left out only if it needs a feature that the exercise never asked 
 without that feature, the exercise's step must say what its recipe assumes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path

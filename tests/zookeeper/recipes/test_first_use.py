@@ -1,7 +1,5 @@
 """What a user of kazoo tries first: a new path, few rights, kazoo's arguments. What cannot work fails, and says why."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
 from typing import Any

@@ -1,7 +1,5 @@
 """An answer loses points if it fails at a lagging server, beside another task, or after its client was closed."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.grading.findings import Refuted

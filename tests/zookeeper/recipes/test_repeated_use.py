@@ -3,8 +3,6 @@
 `pytest tests/zookeeper/recipes/test_repeated_use.py --soak -s` searches the larger bounds, and prints their sizes.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

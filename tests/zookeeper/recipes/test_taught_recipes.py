@@ -3,8 +3,6 @@
 Sharing a path with Curator is left out for all of them, because no exercise asks for it.
 """
 
-from __future__ import annotations
-
 import ast
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Queues, numbers, groups and configurations in repeated use, and for each a mistake that the search must find."""
 
-from __future__ import annotations
-
 from collections import Counter as Bag
 from contextlib import suppress
 from typing import Any

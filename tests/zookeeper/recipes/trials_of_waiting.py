@@ -1,7 +1,5 @@
 """Locks, the election and barriers in repeated use, and for each of them mistakes that the search must find."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

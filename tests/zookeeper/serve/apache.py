@@ -1,7 +1,5 @@
 """Apache's own server, of Debian's package, started by a test on loopback and stopped by its process id."""
 
-from __future__ import annotations
-
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager

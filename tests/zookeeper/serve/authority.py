@@ -1,7 +1,5 @@
 """A certificate authority for a test: it issues certificates, and lists those that it has revoked."""
 
-from __future__ import annotations
-
 from datetime import UTC, datetime, timedelta
 from ipaddress import ip_address
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A PEM store for whoever speaks TLS."""
 
-from __future__ import annotations
-
 import subprocess
 from pathlib import Path
 

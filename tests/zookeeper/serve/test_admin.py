@@ -1,7 +1,5 @@
 """The admin server and the page of metrics: what an operator's tools ask over HTTP."""
 
-from __future__ import annotations
-
 import json
 import re
 import socket

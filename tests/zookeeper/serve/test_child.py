@@ -1,7 +1,5 @@
 """A child process does its work with the memory of one moment, and lets go of everything else."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import os

@@ -1,7 +1,5 @@
 """The client port: frames in, frames out, whoever else behaves badly."""
 
-from __future__ import annotations
-
 import logging
 import socket
 import struct

@@ -1,7 +1,5 @@
 """zoo.cfg means here what it means to Apache's server, and a slip in it is told in a sentence."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import javaproperties

@@ -1,7 +1,5 @@
 """The data directory: which files are whose, and which may go."""
 
-from __future__ import annotations
-
 import errno
 import fcntl
 import os

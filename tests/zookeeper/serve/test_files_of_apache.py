@@ -1,7 +1,5 @@
 """Apache's server opens our data directory, and ours opens its: every node, every field of a Stat, every list."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import AbstractContextManager
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The four-letter words, held against those of Apache's server, line by line."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Group commit: what came together is made durable together, in order, and nothing after the disk failed."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

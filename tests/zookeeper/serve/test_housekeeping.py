@@ -1,7 +1,5 @@
 """Snapshots come when the log has grown, and old files go."""
 
-from __future__ import annotations
-
 from itertools import count
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Who a client is: by its certificate on the secure port, by SASL, and by what zoo.cfg says of the schemes."""
 
-from __future__ import annotations
-
 import ssl
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """The flags for the JVM are found where Apache's start script finds them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A server listens on loopback unless the user has said otherwise. Only a namespace's own addresses are ever opened."""
 
-from __future__ import annotations
-
 import logging
 import socket
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What a server measures of itself: the names of Apache's server, and what moves there moves here."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress

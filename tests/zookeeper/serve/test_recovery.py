@@ -1,7 +1,5 @@
 """What a server knows when it is switched on again: what was promised, or a sentence that says what is lost."""
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from io import BytesIO

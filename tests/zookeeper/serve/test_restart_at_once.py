@@ -1,7 +1,5 @@
 """A server can start right after another one has ended, although a forked child shares its lock and its port."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

@@ -1,7 +1,5 @@
 """SASL DIGEST-MD5 as RFC 2831 says, with the users of a jaas file."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Turns of the loop: what arrives in a row shares an fsync, and nobody waits for the sake of it."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import weakref

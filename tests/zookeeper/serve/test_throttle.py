@@ -1,7 +1,5 @@
 """Too many at once: new sessions, requests, and bytes of large requests, each with its own bound."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """TLS with the stores that people have: PEM, JKS and PKCS12; replaced at run time; on one port with plain."""
 
-from __future__ import annotations
-
 import shutil
 import ssl
 import subprocess

@@ -1,7 +1,5 @@
 """A client of raw frames: says exactly what a test tells it, and hears exactly what comes back."""
 
-from __future__ import annotations
-
 import socket
 import ssl
 import struct

@@ -1,7 +1,5 @@
 """The shell at a real terminal: completion, history, and a watch that fires while a line is being typed."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Iterator

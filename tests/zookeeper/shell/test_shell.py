@@ -1,7 +1,5 @@
 """The shell's own commands, and what it says where a command cannot be run."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import subprocess

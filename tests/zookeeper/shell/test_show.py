@@ -1,7 +1,5 @@
 """`consensus-lab zk show` in a real terminal, with real servers."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import re

@@ -1,7 +1,5 @@
 """Keys at the prompt, and the history that it keeps."""
 
-from __future__ import annotations
-
 import os
 import stat
 from collections.abc import Callable, Iterator

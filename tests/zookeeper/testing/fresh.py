@@ -1,7 +1,5 @@
 """What the tests of the fixtures share: clients that are stopped at the end, a mess, and the look of a new server."""
 
-from __future__ import annotations
-
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager

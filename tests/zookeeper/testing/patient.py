@@ -1,7 +1,5 @@
 """Examples keep the usual time limits of clients and faults. This fixture lengthens them for a busy machine."""
 
-from __future__ import annotations
-
 import pytest
 from kazoo.client import KazooClient
 

@@ -1,7 +1,5 @@
 """Records with a piece of any length in them, each length with its struct."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

@@ -4,8 +4,6 @@ The board `logs` shows each replica's log and balance. The board `times` shows i
 events on the axis of logical time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import combinations
 

@@ -3,8 +3,6 @@
 The board shows the value that each copy holds, and what it last told a client.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.kernel import Address, View

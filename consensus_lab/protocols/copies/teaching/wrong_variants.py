@@ -5,8 +5,6 @@ story (a scripted run) in which the class fails, and the invariant that it viola
 model checker finds the bug too, with a shortest counterexample of `steps` steps.
 """
 
-from __future__ import annotations
-
 from consensus_lab.check.wrong_variants import TWO_TIMEOUTS, RefutingSearch, wrong
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.copies.copy import NOTHING, ConsistentCopy

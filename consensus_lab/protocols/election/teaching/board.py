@@ -11,8 +11,6 @@ and the sentences under the board in `words`. A story can introduce the topics
 ``looking``, ``hearsay``, ``dead-candidate`` and ``flaw``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 from typing import TYPE_CHECKING, cast
 

@@ -2,8 +2,6 @@
 reached it. The boards of ZAB use these parts, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from consensus_lab.kernel import Address

@@ -1,7 +1,5 @@
 """The widget of the chapter on ZooKeeper's election."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping
 from functools import cache

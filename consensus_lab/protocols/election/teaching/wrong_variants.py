@@ -8,8 +8,6 @@ the length of the shortest counterexample, and `after` is played before the sear
 begins. `consensus_lab.check.wrong_variants` explains the other arguments.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 

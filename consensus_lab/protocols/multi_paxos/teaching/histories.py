@@ -1,7 +1,5 @@
 """Reads the clients' history from a run of Multi-Paxos, to check linearizability."""
 
-from __future__ import annotations
-
 from consensus_lab.check.linearizability.histories_of_runs import Answer, CallForm
 from consensus_lab.kernel.client import verb_and_arguments
 from consensus_lab.protocols.multi_paxos.messages import Invoked, Returned

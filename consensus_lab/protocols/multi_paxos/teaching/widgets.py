@@ -1,7 +1,5 @@
 """The widgets of the chapter on Multi-Paxos."""
 
-from __future__ import annotations
-
 from consensus_lab.board.scenes import scene_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import multi_paxos

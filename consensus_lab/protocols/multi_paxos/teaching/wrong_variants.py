@@ -8,8 +8,6 @@ Most searches begin when s1 leads and its clients have sent requests. Those that
 second leader begin in the middle of their stories, at the point that `after` names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@
 node, and `choice` the moment at which a proposer chooses its value.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr

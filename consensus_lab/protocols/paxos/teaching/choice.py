@@ -6,8 +6,6 @@ heard from complete a majority for a value. It does so only in the simplest case
 which a single ballot has votes. With more, the guesses would crowd out the facts.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, View

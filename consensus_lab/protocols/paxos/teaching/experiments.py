@@ -1,7 +1,5 @@
 """What a viewer can try on Paxos: add a proposer, or let one start a new ballot."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """What stands beside each node of Paxos: its value, and the answers that it has."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from consensus_lab.kernel import Address, Process, View

@@ -1,7 +1,5 @@
 """The widgets of the chapter on Paxos."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus_lab.kernel.display import brief

@@ -8,8 +8,6 @@ One ballot takes about seven steps, with the writes to disk. If a mistake needs 
 ballots, the first two are scripted (`after`), and the search begins where they end.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -4,8 +4,6 @@ The board shows what the caller believes about each seat, and below that what is
 the server.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival

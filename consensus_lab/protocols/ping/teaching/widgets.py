@@ -1,7 +1,5 @@
 """The widget of the first chapter, which shows all that can happen to one call."""
 
-from __future__ import annotations
-
 from consensus_lab.board.deck import deck_of
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.ping.messages import Failure, Success, Unknown

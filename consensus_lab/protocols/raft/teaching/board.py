@@ -4,8 +4,6 @@ A box shows an entry's command, and has the color of the entry's term. A candida
 counts the votes that have arrived, and a leader the copies that were confirmed to it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import cast
 

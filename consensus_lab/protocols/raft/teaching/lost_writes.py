@@ -1,7 +1,5 @@
 """Notices when the last copy of a client's write is gone, and says so."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View

@@ -1,7 +1,5 @@
 """What is at stake in the logs: entries that are missing, and entries that conflict."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast
 

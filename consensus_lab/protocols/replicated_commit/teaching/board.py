@@ -4,8 +4,6 @@ A box says how far that server's copy of the state machine has come with the lat
 transaction. The messages of the logs get neither arrows nor rounds of their own.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel import Address, View

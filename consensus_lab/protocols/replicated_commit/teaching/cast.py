@@ -3,8 +3,6 @@
 It imports the checker, which no rule may do, so it is part of `teaching`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial

@@ -1,7 +1,5 @@
 """What the board and its sentences need to know about a group."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.kernel.failure import leads
 from consensus_lab.protocols.replicated_commit.replica import Replica

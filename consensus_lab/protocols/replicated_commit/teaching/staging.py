@@ -2,8 +2,6 @@
 functions take them, so that a story can speak of whole groups.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection
 
 from consensus_lab.kernel import Address

@@ -6,8 +6,6 @@ where MODULE is the name of this module. A mistake in a state machine shows soon
 one server in each group. A mistake in a replica needs three.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field, replace
 from typing import Any
 

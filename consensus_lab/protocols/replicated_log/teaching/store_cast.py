@@ -3,8 +3,6 @@
 It imports the checker, which no rule may do, so it is part of `teaching`.
 """
 
-from __future__ import annotations
-
 from consensus_lab.check.linearizability import MODELS, with_service
 from consensus_lab.kernel import Cast, Links, Process
 from consensus_lab.kernel.cast import non_defaults, numbered, refuse_unless

@@ -4,8 +4,6 @@ It is the board of two-phase commit, with the additional phase, the backup, and 
 participant would do if it were left alone.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from functools import partial
 from itertools import chain

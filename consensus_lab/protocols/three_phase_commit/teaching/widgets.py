@@ -1,7 +1,5 @@
 """The widget of the chapter on three-phase commit: a crash or a partition."""
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols import three_phase_commit
 from consensus_lab.protocols.two_phase_commit.teaching.widgets import (

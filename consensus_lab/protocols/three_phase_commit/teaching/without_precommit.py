@@ -1,7 +1,5 @@
 """The coordinator of the story that shows why the middle phase is needed."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.messages import Commit

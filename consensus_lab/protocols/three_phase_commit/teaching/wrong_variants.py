@@ -10,8 +10,6 @@ nothing is in flight, so that silence means a crash (Skeen, 1981). In any other 
 the correct protocol fails, too. Only the variant with quorums needs no such assumption.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.check.wrong_variants import TIMEOUT, RefutingSearch, wrong

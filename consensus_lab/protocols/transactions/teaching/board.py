@@ -4,8 +4,6 @@ The board has a column for each account. The store's row has the committed balan
 rows above and below it show what each transaction has locked, written and read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 from itertools import permutations

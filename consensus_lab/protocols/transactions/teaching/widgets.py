@@ -1,7 +1,5 @@
 """The widget of the chapter on transactions, which compares the isolation levels."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import cast
 

@@ -3,8 +3,6 @@
 `lanes` draws the participants, and `coordinators` what stands beside a coordinator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import partial
 

@@ -7,8 +7,6 @@ choice of participants that vote no. Timeouts and recovery are left out: the set
 what a process should do after a timeout.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass

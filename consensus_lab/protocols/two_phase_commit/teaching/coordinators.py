@@ -4,8 +4,6 @@ That is its decision, and a tally of the answers that have arrived. Unlike a lea
 consensus protocol, a coordinator needs the answers of all participants.
 """
 
-from __future__ import annotations
-
 from collections.abc import Set
 from enum import Enum
 from typing import Protocol, TypeGuard, runtime_checkable

@@ -4,8 +4,6 @@ This also fits a user's own protocol, if its cast takes the parameter `unwilling
 its voters have the field `willing`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 

@@ -5,8 +5,6 @@ protocols have no classes of process and no `State` in common. So `Voter` descri
 their participants share, and states are compared by their names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from consensus_lab.kernel import Address, View

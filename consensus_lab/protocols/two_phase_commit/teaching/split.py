@@ -1,7 +1,5 @@
 """What is at stake in a split transaction: the outcomes that disagree."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, View

@@ -1,7 +1,5 @@
 """Finds out what a rule would do, so that no board has to guess it from a class."""
 
-from __future__ import annotations
-
 from contextlib import redirect_stdout
 from io import StringIO
 

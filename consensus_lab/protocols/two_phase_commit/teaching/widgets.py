@@ -1,7 +1,5 @@
 """The widget of the chapter on two-phase commit, in which the coordinator crashes."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.board.deck import deck_of

@@ -10,8 +10,6 @@ three more: a participant in doubt holds its lock, an abort restores the old val
 no participant waits forever after the faults are repaired.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from consensus_lab.check.wrong_variants import (

@@ -1,7 +1,5 @@
 """What a viewer can try on any protocol in which proposers compete for one value."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.kernel import Address, Cast

@@ -14,8 +14,6 @@ A story can introduce the topics ``epoch``, ``accepted``, ``phases``, ``window``
 and those in `remarks`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from itertools import islice
 from math import inf

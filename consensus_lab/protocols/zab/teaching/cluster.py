@@ -7,8 +7,6 @@ What happens depends on the clicks alone. So the site's build computes the first
 clicks in advance, and Python in the browser goes on from there with the same function.
 """
 
-from __future__ import annotations
-
 from functools import lru_cache
 from typing import Any
 

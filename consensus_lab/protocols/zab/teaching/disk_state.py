@@ -4,8 +4,6 @@ The board and its sentences both need this, because a server's memory runs ahead
 disk, and only what is on the disk survives a crash.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.presentation.picture import unwritten
 from consensus_lab.protocols.zab import messages as m

@@ -1,7 +1,5 @@
 """Invariants that ZAB's cast does not have, and that some wrong answers violate."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 
 from consensus_lab.kernel import Address, View, invariant

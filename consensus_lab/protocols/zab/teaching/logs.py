@@ -7,8 +7,6 @@ A write is dashed while it is only in memory, hollow once it is on disk, and sol
 the server also knows that it is committed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import islice
 from math import inf

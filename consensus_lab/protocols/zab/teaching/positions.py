@@ -5,8 +5,6 @@ writes it replaces. So we read from the disks where each epoch began. If epoch 2
 after the write 1.3, then the write 2.1 has position 4.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from functools import cached_property
 from typing import NamedTuple

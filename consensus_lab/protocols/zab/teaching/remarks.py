@@ -1,7 +1,5 @@
 """Facts beside a server that only a few rounds need. A story asks for them by topic."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from itertools import islice
 

@@ -2,8 +2,6 @@
 that its leader has counted, and the strip of phases.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping
 
 from consensus_lab.kernel import Address, View

@@ -1,7 +1,5 @@
 """The widgets of the chapter on ZAB."""
 
-from __future__ import annotations
-
 from functools import cache
 from typing import NamedTuple
 

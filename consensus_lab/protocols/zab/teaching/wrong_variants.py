@@ -10,8 +10,6 @@ begins in the phase that goes wrong (`after`). `@wrong` names a story (a scripte
 that shows the mistake, and the search with which the model checker finds it in `steps`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

@@ -4,8 +4,6 @@ For speed, the page stores a snapshot of Python's memory after `prepare`, for la
 `collect_tests`, and restores that before each run of the grader.
 """
 
-from __future__ import annotations
-
 import gc
 import json
 import os

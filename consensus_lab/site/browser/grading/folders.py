@@ -1,7 +1,5 @@
 """Exports a student's work from the browser, and imports it again. Only `half_written` runs any of it."""
 
-from __future__ import annotations
-
 import io
 import json
 import os

@@ -1,7 +1,5 @@
 """Lets a page use `course.work.merging`. It translates between the browser's records and the two sides of a merge."""
 
-from __future__ import annotations
-
 import tempfile
 from base64 import b64decode
 from dataclasses import dataclass, field

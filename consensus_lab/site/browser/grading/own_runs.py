@@ -3,8 +3,6 @@
 In a chapter with steps, the lesson's Python also serves the ordinary figures.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The requests of steps: the code that a step is judged by, and stories on the learner's rules."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.board.deck import deck_of

@@ -1,7 +1,5 @@
 """Grades a lesson in the browser: the report as its page shows it, and the run of a failure for the board."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """The lines at the top. The first has the scenario, the step, the branch, and whether the invariants hold."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from rich.text import Text

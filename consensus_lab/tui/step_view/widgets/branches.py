@@ -1,7 +1,5 @@
 """All branches as a tree. A click on one goes there."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from rich.text import Text

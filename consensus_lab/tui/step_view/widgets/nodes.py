@@ -3,8 +3,6 @@
 Each node shows its key fields. The chosen node also shows its disk, its timers, and its whole state as a tree.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import fields, is_dataclass
 

@@ -1,7 +1,5 @@
 """The base of all panes: lines of text that scroll. Only the lines that changed are drawn again."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The queue: every step that is possible now, to be taken in any order, and what is not possible, with the reason."""
 
-from __future__ import annotations
-
 from itertools import groupby
 
 from rich.text import Text

@@ -1,7 +1,5 @@
 """The space-time diagram as a pane that scrolls: a row for each step, of one or more lines."""
 
-from __future__ import annotations
-
 from rich.segment import Segment
 from rich.text import Text
 from textual.cache import LRUCache

@@ -1,7 +1,5 @@
 """The "why" pane: the narration, what the last step did and by which rule, and why something cannot be done."""
 
-from __future__ import annotations
-
 import inspect
 import sys
 import textwrap

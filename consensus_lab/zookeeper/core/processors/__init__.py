@@ -8,8 +8,6 @@ then read `sync` and `final`.
 (Apache: ZooKeeperServer.setupRequestProcessors.)
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.core.processors.final import FinalRequestProcessor

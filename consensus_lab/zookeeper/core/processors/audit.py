@@ -5,8 +5,6 @@ so its result is known before it is applied. The lines equal those of Apache's a
 log. (Apache: audit/AuditHelper.java, AuditEvent.java, AuditConstants.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple

@@ -5,8 +5,6 @@ connection, a request that follows a write is answered after that write. (Apache
 FinalRequestProcessor.java, and CommitProcessor.java for the order.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

@@ -16,8 +16,6 @@ node with its own ACL, an ephemeral node, and every request that must be refused
 that many requests share, such as the session and the time, are packed only once.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from typing import Any

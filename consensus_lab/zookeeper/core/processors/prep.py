@@ -6,8 +6,6 @@ more. In its methods, `asked` is the record that the client sent. (Apache:
 PrepRequestProcessor.java.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any, Protocol
 

@@ -4,8 +4,6 @@
 frequent reads also have a fast path, `HotReads`. (Apache: FinalRequestProcessor.java.)
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from typing import Any

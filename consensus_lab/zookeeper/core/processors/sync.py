@@ -5,8 +5,6 @@ are durable. (Apache: SyncRequestProcessor.java, which also writes many records 
 fsync.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable
 from functools import partial

@@ -4,8 +4,6 @@ Apache turns any key that it does not know into a system property ``zookeeper.KE
 so a misspelled key goes unnoticed. This server does the same, but `Config.strangers` lists those keys for the log.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -3,8 +3,6 @@
 (Apache: ProviderRegistry.java, and the system properties of each provider.)
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import fields
 

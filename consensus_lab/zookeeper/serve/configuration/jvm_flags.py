@@ -6,8 +6,6 @@ other line with flags is an error, because ignoring a flag could make the server
 $JAVA_OPTS from the file `environment` instead. (Apache: bin/zkServer.sh, bin/zkEnv.sh.)
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator, Mapping

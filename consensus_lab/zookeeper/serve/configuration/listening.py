@@ -5,8 +5,6 @@ address is named, or a line server.N has a host other than loopback. The ports b
 member's own line, which is always named.
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Collection

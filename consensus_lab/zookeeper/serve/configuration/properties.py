@@ -6,8 +6,6 @@ single backslashes is taken literally. Java would read them as escapes, and put 
 No library does the parsing, because the servers of the pytest fixtures run with only pytest and kazoo installed.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Iterator

@@ -9,8 +9,6 @@ Keys are spelled in three ways, depending on where Apache reads them (server/quo
 `config.py` reads the values.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

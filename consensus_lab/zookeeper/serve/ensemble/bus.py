@@ -12,8 +12,6 @@ Every write passes through `QuorumBus.send` and `Connection`, so they are writte
 exact types instead of calling `isinstance`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import shutil

@@ -4,8 +4,6 @@ A configuration describes an ensemble if it has at least two voters, or one vote
 lines may be in a separate file, which ``dynamicConfigFile`` names. (Apache: QuorumPeerConfig.java.)
 """
 
-from __future__ import annotations
-
 import re
 import socket
 from collections.abc import Iterable, Iterator, Mapping

@@ -8,8 +8,6 @@
 Apache's servers read and write the same files. (QuorumPeerConfig.java, writeDynamicConfig and editStaticConfig.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from contextlib import suppress

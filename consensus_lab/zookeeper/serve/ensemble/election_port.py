@@ -9,8 +9,6 @@ A guest is a server that is not in the configuration. It may claim any number, s
 kept at a time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from collections.abc import Callable, Coroutine, Sequence

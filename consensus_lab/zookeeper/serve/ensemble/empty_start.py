@@ -8,8 +8,6 @@ Nothing is delayed in a new ensemble, where nobody has data, and the member can 
 have elected. Apache's server has no such guard, only the stricter db.autocreate=false (see `quorum/lost_data.py`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

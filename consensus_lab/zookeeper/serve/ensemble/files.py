@@ -10,8 +10,6 @@ A host commits batches of records in order, in a separate thread. It sends a mes
 message depends on are durable. (Apache: FileTxnSnapLog.java, QuorumPeer.writeLongToFile.)
 """
 
-from __future__ import annotations
-
 import zlib
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

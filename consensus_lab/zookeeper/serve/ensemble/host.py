@@ -12,8 +12,6 @@ reads nothing from its leader until the disk has caught up. A leader postpones n
 behind, and the limit on outstanding requests then holds up its clients.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence

@@ -1,7 +1,5 @@
 """The members of the ensemble that this server knows. Without reconfiguration these are the ones in zoo.cfg."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 

@@ -7,8 +7,6 @@ A new connection goes through these steps, as far as they are configured, while 
 3. SASL, by which the caller proves that it knows a password.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

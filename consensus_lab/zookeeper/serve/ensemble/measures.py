@@ -5,8 +5,6 @@ logged in the same words as on Apache's server, because monitoring programs sear
 Leader.java, LeaderZooKeeperServer.java, Commands.java.)
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Sequence
 from typing import TYPE_CHECKING

@@ -7,8 +7,6 @@ clients ── ports ── service ── LeadingServer or LearningServer      
                              QuorumBus   QuorumFiles                  sockets and files in Apache's formats
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections import deque

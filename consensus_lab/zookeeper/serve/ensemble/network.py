@@ -3,8 +3,6 @@
 In this package, to "call" a server means to open a connection to it, and a "caller" is whoever has opened one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import ssl

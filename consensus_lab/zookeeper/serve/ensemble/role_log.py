@@ -9,8 +9,6 @@ same way. So from the third equal failure on it backs off exponentially before i
 changes of state in between. The protocol does not notice that: the leader merely seems slow to accept a connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

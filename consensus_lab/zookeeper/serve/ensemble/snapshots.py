@@ -6,8 +6,6 @@ initLimit, and on a busy machine the child may need longer. The learner also rea
 into the file that becomes its snapshot. Windows cannot fork, so there the leader pauses to serialize the whole tree.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import signal

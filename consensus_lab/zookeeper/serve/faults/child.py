@@ -10,8 +10,6 @@ even if the parent is killed. Threads read the pipes at both ends, because Windo
 timeout.
 """
 
-from __future__ import annotations
-
 import subprocess
 import threading
 from collections.abc import Sequence

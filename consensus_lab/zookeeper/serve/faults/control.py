@@ -4,8 +4,6 @@ Each call returns when its fault has taken effect, so that a test needs no sleep
 behalf of its parent. All the waiting happens here: `Control` polls the servers until they are in the expected state.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence

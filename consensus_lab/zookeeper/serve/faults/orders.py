@@ -11,8 +11,6 @@ The orders that concern clients, sessions and the clock are carried out here, an
 child.py describes the format of the lines.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -8,8 +8,6 @@ time last as long as it likes. The server's ZAB process is then paused, so it se
 connection, while the part of the server that answers reads keeps running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any
 

@@ -5,8 +5,6 @@ The parent sends commands, called orders, and gets answers. All of it travels as
 The arguments that users give to faults are checked here, too, before they are sent.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Collection, Iterable, Sequence
 from contextlib import suppress

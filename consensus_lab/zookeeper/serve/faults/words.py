@@ -1,7 +1,5 @@
 """The commands for faults that a user can type in `zk ensemble`. Each replies with what has happened."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Sequence
 

@@ -4,8 +4,6 @@ Snapshots are only for the superuser, because they bypass every ACL. (Apache: se
 JettyAdminServer.java, JsonOutputter.java.)
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable
 from dataclasses import dataclass

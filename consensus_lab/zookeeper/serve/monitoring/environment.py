@@ -3,8 +3,6 @@
 This module can't use psutil, because the servers of the pytest fixtures run with only pytest and kazoo installed.
 """
 
-from __future__ import annotations
-
 import os
 import socket
 import sys

@@ -5,8 +5,6 @@ The answers are Apache's, line by line.
 (Apache: server/command/*.java, ServerStats.java, ServerCnxn.java.)
 """
 
-from __future__ import annotations
-
 import struct
 import time
 from collections.abc import Callable, Iterable

@@ -3,8 +3,6 @@
 The handler decides what a path means. A request that is too long, too slow or invalid ends only its own connection.
 """
 
-from __future__ import annotations
-
 import asyncio
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping

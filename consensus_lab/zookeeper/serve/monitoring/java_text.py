@@ -1,7 +1,5 @@
 """Formats numbers, dates, addresses and JSON as Java does, for output that must equal Apache's."""
 
-from __future__ import annotations
-
 import ipaddress
 import json
 import struct

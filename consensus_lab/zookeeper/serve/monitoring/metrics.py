@@ -5,8 +5,6 @@ standalone server. `four_letter.py` (``mntr``), `admin.py` and `prometheus.py` f
 ServerStats.java, metric/AvgMinMaxCounter.java, metric/AvgMinMaxPercentileCounter.java.)
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from decimal import ROUND_HALF_UP, Decimal

@@ -5,8 +5,6 @@ only one queue, in front of the disk. For the others it reports a waiting time o
 the places that add to its metrics: SyncRequestProcessor.java, ServerStats.java ...)
 """
 
-from __future__ import annotations
-
 import time
 from collections import Counter, deque
 from functools import partial

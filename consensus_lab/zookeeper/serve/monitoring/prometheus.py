@@ -4,8 +4,6 @@ Their type is "untyped", because today's Prometheus requires counter names that 
 Needs the package prometheus-client from the extra `metrics`. (Apache: PrometheusMetricsProvider.java.)
 """
 
-from __future__ import annotations
-
 import gc
 import platform
 import sys

@@ -3,8 +3,6 @@
 (Apache: ServerStats.java, ZooKeeperServer.registerMetrics, DataTree.java.)
 """
 
-from __future__ import annotations
-
 import logging
 import time
 from collections import Counter, deque

@@ -1,7 +1,5 @@
 """Starts servers on a replicated log on this machine, each as a process that takes orders (see `faults`)."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path

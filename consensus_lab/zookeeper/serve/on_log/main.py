@@ -7,8 +7,6 @@ input, such as to cut a link (`faults/orders.py`). It stops when that input is c
 reason, its last line of output says why.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -17,8 +17,6 @@ A log that has a rule for `Compact` is offered the server's state from time to t
 `compacted_journal`, its journal is then replaced by the records which that method returns.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import random

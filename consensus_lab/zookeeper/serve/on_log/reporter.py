@@ -1,7 +1,5 @@
 """Writes the warnings of a server on a replicated log to a file, for the command that has started the server."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from consensus_lab.kernel import Address

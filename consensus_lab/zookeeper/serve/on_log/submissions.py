@@ -7,8 +7,6 @@ A log may lose any command without a sign, so the repetitions never end, but the
 logs ignore a command that they are still working on.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 

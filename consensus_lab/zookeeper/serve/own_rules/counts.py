@@ -4,8 +4,6 @@ The operating system keeps what a process has written there, so the counts survi
 read them at any time. Each start of a server gets a new file.
 """
 
-from __future__ import annotations
-
 import struct
 from collections import Counter
 from collections.abc import Iterator, Sequence

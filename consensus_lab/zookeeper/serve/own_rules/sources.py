@@ -4,8 +4,6 @@
 restarted runs the same rules as the others, even if the learner has edited a lesson in the meantime.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable, Sequence

@@ -4,8 +4,6 @@ A rule that raises or loops may leave a change half done, and a clean shutdown w
 ends on the spot, as in a power failure, from which a server can recover. Its last line names the user's line of code.
 """
 
-from __future__ import annotations
-
 import os
 import sys
 import threading

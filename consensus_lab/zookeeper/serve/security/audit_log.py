@@ -3,8 +3,6 @@
 (Apache: audit/ZKAuditProvider.java, Slf4jAuditLogger.java.)
 """
 
-from __future__ import annotations
-
 import logging
 
 from consensus_lab.zookeeper.core.processors.audit import Audit, Fields, line

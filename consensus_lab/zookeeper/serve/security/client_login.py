@@ -7,8 +7,6 @@ These are its user and password, in a jaas file, and the stores for TLS:
 (Apache: ZKClientConfig.java, ZooKeeperSaslClient.java, ClientX509Util.java.)
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Mapping
 from pathlib import Path

@@ -4,8 +4,6 @@
 contain PKCS12, because today's keytool writes PKCS12 whatever the file's name is. (Apache: KeyStoreFileType.java.)
 """
 
-from __future__ import annotations
-
 import ssl
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, nullcontext

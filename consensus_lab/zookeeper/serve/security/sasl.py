@@ -5,8 +5,6 @@ attempt. It does not depend on the connection or on the rights of the user. (Apa
 SaslServerCallbackHandler.java.)
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from hmac import compare_digest

@@ -3,8 +3,6 @@
 (Apache: X509Util.java, X509AuthenticationProvider.java.)
 """
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import socket

@@ -7,8 +7,6 @@
 Other modules read and write the contents of the files. (Apache: FileTxnSnapLog.java, Util.java, PurgeTxnLog.java.)
 """
 
-from __future__ import annotations
-
 import os
 import re
 import time

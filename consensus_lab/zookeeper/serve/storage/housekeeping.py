@@ -5,8 +5,6 @@ servers of an ensemble do not all write their snapshots at once. The same holds 
 SyncRequestProcessor.java, DatadirCleanupManager.java, PurgeTxnLog.java.)
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import time

@@ -6,8 +6,6 @@ have been acknowledged. The same holds for a transaction of which only the snaps
 FileTxnSnapLog.java.)
 """
 
-from __future__ import annotations
-
 import gc
 import struct
 import time

@@ -3,8 +3,6 @@
 Needs the package cramjam from the extra `snappy`. (Apache: SnapStream.java; org.xerial.snappy, SnappyOutputStream.)
 """
 
-from __future__ import annotations
-
 import os
 import struct
 from collections.abc import Iterable, Iterator

@@ -9,8 +9,6 @@ are written. This module reads both kinds. Windows cannot fork, so there the ser
 and a thread compresses and writes them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 import gzip

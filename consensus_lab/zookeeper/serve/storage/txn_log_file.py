@@ -4,8 +4,6 @@ A single thread writes it (`GroupCommit`). A failed fsync is never tried again: 
 and would then report success (Rebello et al., 2020). This module does not depend on the meaning of the transactions.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import threading

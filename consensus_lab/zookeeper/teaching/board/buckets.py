@@ -1,7 +1,5 @@
 """The board of a server that keeps its sessions in expiry buckets: a time line with a bucket at each tick."""
 
-from __future__ import annotations
-
 from math import ceil
 
 from consensus_lab.kernel import View

@@ -1,7 +1,5 @@
 """The board of one client from inside: its two queues of calls, and what its event thread delivers."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Diagram, Occupant, Pipe, Station, Thought

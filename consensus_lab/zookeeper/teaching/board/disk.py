@@ -4,8 +4,6 @@ The simulated disk is a single journal, but we show it as ZooKeeper would divide
 after each snapshot. A log file is named after its first zxid, and a snapshot after its last, both in hexadecimal.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

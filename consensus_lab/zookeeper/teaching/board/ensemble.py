@@ -3,8 +3,6 @@
 This module describes what passes between clients and servers. For the messages among servers, it uses ZAB's board.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

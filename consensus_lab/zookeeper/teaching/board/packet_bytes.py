@@ -3,8 +3,6 @@
 The client's history has only messages, so we encode the message again, in the same way as the real code does.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import is_dataclass
 from typing import Any

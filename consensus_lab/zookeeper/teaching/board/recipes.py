@@ -1,7 +1,5 @@
 """What the nodes and the clients of a run mean to its recipe. To ZooKeeper itself, they are all alike."""
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip
 from consensus_lab.zookeeper.recipes.barriers import Barrier, DoubleBarrier

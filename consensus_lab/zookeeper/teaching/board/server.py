@@ -1,7 +1,5 @@
 """The board of the server from inside: the latest requests on their way through the processors Prep, Sync and Final."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 

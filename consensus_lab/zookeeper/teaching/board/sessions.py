@@ -6,8 +6,6 @@ What a client believes stands beside it. What the server knows is on the right, 
                    ┃  ╰─[/mine]
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import counted, tr
 from consensus_lab.presentation.picture import Board, Chip, Item, Path, Standing, Thought, Tree, not_on_disk

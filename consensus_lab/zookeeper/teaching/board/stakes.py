@@ -3,8 +3,6 @@
 No node of the run can see these. We find them by comparing what a client has been told with what the server has done.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from itertools import pairwise
 

@@ -1,7 +1,5 @@
 """The board of the tree: the znodes with their data, versions, owners and watches, and what each client is doing."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from itertools import takewhile

@@ -1,7 +1,5 @@
 """The boards of turns, on which a learner sees only what one client, the store or the server knows."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Chip, Column, Grid, Item, Path, Tree

@@ -1,7 +1,5 @@
 """The board of watches: the table of one client and that of the server, with the latest writes and notifications."""
 
-from __future__ import annotations
-
 from itertools import takewhile
 
 from consensus_lab.kernel import Address, View

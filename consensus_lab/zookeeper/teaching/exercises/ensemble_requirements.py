@@ -3,8 +3,6 @@
 The class `MyPeer` must also pass two checks from lessons 05 and 06, which we import here for the lesson's tests.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from dataclasses import dataclass, field, replace

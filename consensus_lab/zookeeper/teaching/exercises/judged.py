@@ -1,7 +1,5 @@
 """Tells a student which faults their code has survived on real servers. `grading.judged` explains the counts."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 

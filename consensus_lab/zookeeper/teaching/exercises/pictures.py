@@ -1,7 +1,5 @@
 """The picture of a failed recipe: the tree before the call that is blamed, its requests, and what must happen."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping, Sequence
 

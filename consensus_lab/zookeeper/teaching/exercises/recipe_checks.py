@@ -3,8 +3,6 @@
 A recipe is a class with a coroutine `play(zk)`. Two or more simulated clients run it against the real server's code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -7,8 +7,6 @@ class, and whose `step` and `given` describe the test case for the report.
 The last section has helpers for any check of a part of ZooKeeper's server or client. Lessons' tests use them, too.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice

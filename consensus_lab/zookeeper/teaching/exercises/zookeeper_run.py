@@ -6,8 +6,6 @@ for a whole round would not do, because it merges the requests of several client
 a failure.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 

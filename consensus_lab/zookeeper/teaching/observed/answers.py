@@ -1,7 +1,5 @@
 """Pairs the answers that a client has read with its requests. Together they are all that the client knows."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

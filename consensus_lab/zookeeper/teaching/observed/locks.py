@@ -8,8 +8,6 @@ sources, and use the first that applies:
 3. A recipe that writes to the store declares no section. It holds a lock if a list of children has shown it first.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable
 

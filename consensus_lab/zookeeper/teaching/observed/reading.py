@@ -5,8 +5,6 @@ flight. This package may not import the simulator's types, so `ZooKeeperWorld` w
 answers about it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from functools import lru_cache
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """Finds the requests in the server's history, and pairs each with its transaction and its answer."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any

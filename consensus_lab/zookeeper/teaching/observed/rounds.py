@@ -1,7 +1,5 @@
 """One round of the board, as the sentences read it: its messages, and the events that its nodes have reported."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.kernel import Address, View

@@ -4,8 +4,6 @@ A class is tested upon its own base class. But a real server has more fields and
 parts already exist when they get the learner's class (see `zookeeper.own_parts`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from dataclasses import Field
 from functools import cache

@@ -1,7 +1,5 @@
 """Decides which of a learner's rules a run may credit or blame, in the terminal and on the site."""
 
-from __future__ import annotations
-
 from collections.abc import Container, Iterable, Sequence
 from typing import NamedTuple
 

@@ -3,8 +3,6 @@
 A later fill recognizes this method by its exact text, so the templates must go on matching what releases have written.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 from collections.abc import Mapping

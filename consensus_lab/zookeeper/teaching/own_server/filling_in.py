@@ -4,8 +4,6 @@ The result must earn its points when it is handed in alone. So the two repeated 
 are loaded with `from_lesson` only where their lessons can be found.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Collection, Iterator, Mapping
 

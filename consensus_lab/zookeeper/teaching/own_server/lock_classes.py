@@ -1,7 +1,5 @@
 """Combines the exercises of the lesson on locks into one lock and one store, for real clients and for the simulator."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.grading.admission import admit

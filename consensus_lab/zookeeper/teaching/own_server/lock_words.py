@@ -4,8 +4,6 @@ Both runs take the same experiments in the same order. Each checks its own facts
 The learner may know no protocol, so the sentences use only the terms of the chapters on ZooKeeper's clients.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import NamedTuple
 

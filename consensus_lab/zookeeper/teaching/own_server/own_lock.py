@@ -1,7 +1,5 @@
 """Finds the lock and the store that a learner has written, for "Run my lock" in the terminal and on the site."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The seven parts of a ZooKeeper server, and the rules of each that the lessons ask for. This is only data."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 

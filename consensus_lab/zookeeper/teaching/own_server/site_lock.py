@@ -7,8 +7,6 @@ each change that matters to the lock, and none of the servers' messages.
 In the course's finale, the same servers also run the learner's tree, sessions and watches.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

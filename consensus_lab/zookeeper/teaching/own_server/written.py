@@ -4,8 +4,6 @@ The work on a lesson is only read here, and none of its code runs before `OwnRul
 file has to be run, because only the bases of its classes tell which of them belong in a server.
 """
 
-from __future__ import annotations
-
 import os
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace

@@ -4,8 +4,6 @@ The simulator still takes every step of a burst. Only the world after the last o
 narration are never folded: they end a burst.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Sequence
 from itertools import groupby

@@ -8,8 +8,6 @@ full. Once the viewer is done with it, the screen changes to a new window. So me
 taken away from a viewer who is looking at it.
 """
 
-from __future__ import annotations
-
 import time
 from bisect import bisect_right
 from collections import deque

@@ -1,7 +1,5 @@
 """Follows a running ensemble: turns the events that its servers record into steps of the simulator, almost live."""
 
-from __future__ import annotations
-
 import os
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence

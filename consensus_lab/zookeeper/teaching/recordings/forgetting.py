@@ -5,8 +5,6 @@ log with a snapshot, as a real server does. The caller checks the invariants fir
 the writes that have come since.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator
 from copy import copy

@@ -1,7 +1,5 @@
 """Opens the screen on real servers, for `play --attach` and `zk show`. The screen itself knows nothing of ZooKeeper."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

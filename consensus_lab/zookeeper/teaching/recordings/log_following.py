@@ -4,8 +4,6 @@ The simulator does not repeat the log's own messages: an idle log sends hundreds
 that no reader could follow. A `Mirror` stands for each server, and holds only what that server has recorded.
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress

@@ -11,8 +11,6 @@ JSON. A busy server writes at most twenty lines a second, and each says all that
     [1766249000400000, "warns", "s1 cannot send ..."]
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from itertools import islice
 from pathlib import Path

@@ -5,8 +5,6 @@ applies only what it has committed. Its zxid jumps to the counter 0 when a quoru
 ends at the zxid before the jump.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -9,8 +9,6 @@ that it has lost track of that server. The stand-in takes the real role, and its
 repairs its log. When the two accounts are equal again, the trace says that, too.
 """
 
-from __future__ import annotations
-
 import re
 from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence

@@ -19,8 +19,6 @@ Format 1 has no number in its first line, no pauses, no trees, and of the accoun
 the event "znodes".
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections import OrderedDict

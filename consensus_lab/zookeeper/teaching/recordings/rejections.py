@@ -4,8 +4,6 @@ A rejected write is a transaction, too: it is proposed, logged and committed lik
 error in order. Without a mark, it would therefore look like a success.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from itertools import islice
 

@@ -4,8 +4,6 @@ It gets the messages that the real server has recorded, and so nearly always doe
 the real one runs a user's rule that it lacks, `merging` tells it the real server's own account.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar
 

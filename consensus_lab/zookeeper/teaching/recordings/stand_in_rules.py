@@ -8,8 +8,6 @@ names the learner's line, and goes on with the library's version. The servers' o
 picture is still true.
 """
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Callable, Sequence
 from functools import partial, wraps

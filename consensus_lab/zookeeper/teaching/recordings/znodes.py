@@ -4,8 +4,6 @@ The simulator repeats a write as a sentence, in the language of the server, and 
 what each write changes, and the tree is made of the changes of those transactions that some server has applied.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import partial

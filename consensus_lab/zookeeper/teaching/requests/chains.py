@@ -1,7 +1,5 @@
 """The picture of a recorded write on its way through the request processors of three servers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from itertools import pairwise
 

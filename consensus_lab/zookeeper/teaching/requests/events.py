@@ -9,8 +9,6 @@ file replaces the older one beside it, and a new one begins. So two files bound 
 The source of a function is in the file because its author may have edited it since it ran.
 """
 
-from __future__ import annotations
-
 import inspect
 import json
 import linecache

@@ -4,8 +4,6 @@ A recording has no other bytes than these fields. What cannot be decoded is only
 whether a password is in it.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterable, Iterator
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Offers recorded requests to the screen, to a lecture and to the site, in the form of `presentation.journey`."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections import defaultdict, deque

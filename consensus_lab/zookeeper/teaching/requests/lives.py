@@ -5,8 +5,6 @@ everything after Prep knows its zxid. A replicated log knows only the command th
 after they reconnect, so an xid means the latest request with it. That needs one clock, as servers on one machine have.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """The pieces of a server that a request passes, with the lesson and the chapter that teach each, and their picture."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.language.sentences import tr

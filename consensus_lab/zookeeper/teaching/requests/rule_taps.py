@@ -13,8 +13,6 @@ One rule of ZAB leads through several methods that the course teaches: an ACK le
             Peer
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -8,8 +8,6 @@ request until the read or the write is finished, which names it. Pings are left 
 all other requests.
 """
 
-from __future__ import annotations
-
 import os
 import threading
 from collections import deque

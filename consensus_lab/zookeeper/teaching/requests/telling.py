@@ -4,8 +4,6 @@ Each sentence says only what its event has recorded. A step that is missing was 
 it did not happen: an old one may have left its file.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus_lab.language.sentences import tr

@@ -5,8 +5,6 @@ That command makes c1 run ``await Recipe(zk, '/n').add(5)``. An ordinary client 
 such a run lists a node's children in no particular order, as a real one does.
 """
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass, replace

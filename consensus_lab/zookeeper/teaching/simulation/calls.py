@@ -1,7 +1,5 @@
 """What a client has asked and has been told, and what has changed in the server's tree, as values to judge or draw."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 

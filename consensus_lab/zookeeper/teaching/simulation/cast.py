@@ -4,8 +4,6 @@ All clients run the same recipe, or wait for commands, unless a workload gives e
 explains its parameters, and is also shown in the book's reference.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial

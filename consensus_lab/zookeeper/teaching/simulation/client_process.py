@@ -1,7 +1,5 @@
 """A client as a process of a world. It runs the real `ClientCnxn`, and a recipe on top of that if it was given one."""
 
-from __future__ import annotations
-
 import inspect
 import linecache
 from collections.abc import Callable

@@ -11,8 +11,6 @@ If an object may have state that we cannot see, freezing it raises `Incomparable
 states by the messages that have led to them.
 """
 
-from __future__ import annotations
-
 import gc
 import types
 from collections import Counter, defaultdict, deque

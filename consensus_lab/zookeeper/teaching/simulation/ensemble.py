@@ -1,7 +1,5 @@
 """An ensemble of real servers n1, n2 ... with simulated clients, which try the next server when they lose theirs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar

@@ -7,8 +7,6 @@ Events belong to the outcome of a step, and never to the state of a process. So 
 checker cannot tell two states apart by them. `ObjectState.history` has the events of earlier steps.
 """
 
-from __future__ import annotations
-
 from enum import Enum
 from typing import NamedTuple
 

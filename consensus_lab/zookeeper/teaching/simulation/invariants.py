@@ -1,7 +1,5 @@
 """The invariants of recipes, such as one client at a time in a critical section, and their goal: that all finish."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, Invariant, View, invariant

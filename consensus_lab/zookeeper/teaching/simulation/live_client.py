@@ -5,8 +5,6 @@ messages. There is no event loop. After each message, `LiveClient` resumes the r
 recipe awaits a `PendingAnswer` that has not arrived yet.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Coroutine, Generator, Hashable
 from contextvars import copy_context

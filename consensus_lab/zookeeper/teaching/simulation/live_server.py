@@ -9,8 +9,6 @@ Real session ids are too long for a screen, so messages and views number the ses
 they were opened. The number 0 means "no session".
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator
 from typing import Any, NamedTuple
 

@@ -7,8 +7,6 @@ Each message can describe itself in sentences, for the screen and for counterexa
 name these classes and their fields, so all of them keep their names.
 """
 
-from __future__ import annotations
-
 from dataclasses import MISSING, fields
 from typing import Any, ClassVar
 

@@ -17,8 +17,6 @@ different, so a search takes longer. If a run can stay in such states forever, t
 that it has proved nothing.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Hashable
 from contextlib import nullcontext

@@ -1,7 +1,5 @@
 """The errors for typical mistakes in a recipe, and how the line of such a mistake is found."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Coroutine
 from contextlib import suppress

@@ -5,8 +5,6 @@ same random numbers and UUIDs each time. And a recipe must meet the same errors 
 browser and the terminal interface have a running event loop, and the grader has none.
 """
 
-from __future__ import annotations
-
 import linecache
 import os
 import random

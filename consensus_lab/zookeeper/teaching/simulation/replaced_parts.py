@@ -1,7 +1,5 @@
 """Puts the classes that a cast names as its `part` into the simulated server or client: see `zookeeper.own_parts`."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable
 from typing import Any
 

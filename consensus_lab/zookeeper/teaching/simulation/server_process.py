@@ -1,7 +1,5 @@
 """The ZooKeeper server as a process. It runs the real server, writes its log, and ends sessions after their timeout."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from functools import partial
 from typing import Any, ClassVar

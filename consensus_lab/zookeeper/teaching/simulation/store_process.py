@@ -1,7 +1,5 @@
 """A store that is no part of ZooKeeper: a disk or a database that the holder of a lock writes to."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar
 

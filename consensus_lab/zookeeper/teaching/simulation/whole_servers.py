@@ -4,8 +4,6 @@
 ZooKeeper's protocol. A connection is just a number, the simulator's journal serves as the disk, and time is virtual.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any

@@ -10,8 +10,6 @@ keeps their order. So `frame_of_request` makes one up, and `frame_of_answer` use
 If a faulty server lets a read and a write change places, the first of the two answers becomes an `OutOfTurn`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import fields
 from typing import Any, NamedTuple

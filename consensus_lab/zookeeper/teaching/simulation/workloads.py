@@ -7,8 +7,6 @@ An invariant may only read a node's state, because the model checker merges equa
 of a workload therefore keep in fields what its harms need to know of the past. Other casts don't pay for that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Coroutine, Hashable, Mapping
 from dataclasses import dataclass
 from functools import partial

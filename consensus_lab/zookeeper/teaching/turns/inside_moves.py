@@ -1,7 +1,5 @@
 """Moves for the turns of the client library and of the server's request processors."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.core.processors.sync import SyncRequestProcessor

@@ -1,7 +1,5 @@
 """The wrong moves in the turns on locks and masters, other than those that a story shows."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import ConnectionLoss, Watcher, again, enter, leave
 from consensus_lab.zookeeper.recipes.basics import children_of
 from consensus_lab.zookeeper.recipes.election import Master

@@ -1,7 +1,5 @@
 """Moves of a consumer that no story makes."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.recipes.exactly_once import delete_once
 from consensus_lab.zookeeper.recipes.queues import Do, LockingQueue
 

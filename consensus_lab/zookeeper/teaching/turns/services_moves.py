@@ -1,7 +1,5 @@
 """Moves of a publisher that no story makes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from consensus_lab.zookeeper.client import again

@@ -1,7 +1,5 @@
 """The moves of the turns about sessions."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus_lab.zookeeper.client import NodeExistsError

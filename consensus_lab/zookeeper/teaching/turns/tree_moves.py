@@ -1,7 +1,5 @@
 """The moves of the turns about a counter and a master."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import BadVersionError, ConnectionLoss, again
 from consensus_lab.zookeeper.recipes.naming import Counter
 from consensus_lab.zookeeper.teaching.simulation.harms.tree import Candidate

@@ -1,7 +1,5 @@
 """The wrong moves in the turns on watches, other than those that a story shows."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import Watcher, again
 from consensus_lab.zookeeper.core import watches
 from consensus_lab.zookeeper.core.data_tree import DataTree

@@ -1,7 +1,5 @@
 """What a script shows to the learner, and how it words a setback."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Sequence
 from typing import NamedTuple, Protocol

@@ -4,8 +4,6 @@ Orders arrive on the standard input, in the format of `serve/faults/child.py`, a
 Each report is a line of JSON on the standard output.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

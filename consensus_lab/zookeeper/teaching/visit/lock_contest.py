@@ -3,8 +3,6 @@
 Nothing here is simulated. Each client reports what it believes, and the line of nodes is read from the servers.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import time

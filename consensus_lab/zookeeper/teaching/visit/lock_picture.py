@@ -1,7 +1,5 @@
 """Draws "Run my lock": the servers with the lock's nodes, the clients below them, and the store at the bottom."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import pairwise
 

@@ -3,8 +3,6 @@
 The site simulates the same experiments, so the sentences about their results are in `own_server/lock_words.py`.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from consensus_lab.language.sentences import tr

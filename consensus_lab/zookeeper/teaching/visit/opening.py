@@ -1,7 +1,5 @@
 """Opens the guided visit in the terminal, and afterwards the lesson that the learner has chosen there."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

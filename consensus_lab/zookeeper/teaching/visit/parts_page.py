@@ -3,8 +3,6 @@
 The course's last page (`whole_page`) has the same picture, with the lock on top.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from consensus_lab.board.terminal import Span, Spot

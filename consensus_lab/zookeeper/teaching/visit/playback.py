@@ -1,7 +1,5 @@
 """The pictures of a visit: the rounds of real servers up to some moment, and the still that goes with a sentence."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 

@@ -1,7 +1,5 @@
 """The screens of `zk show --guided`. The picture of the server's parts and the visit lie on the usual live board."""
 
-from __future__ import annotations
-
 import asyncio
 import time
 from collections import Counter

@@ -4,8 +4,6 @@ No sentence is chosen before the real servers have answered, since a learner's r
 are Markdown, and speak of the past: the servers run on while a learner reads, but the picture waits.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Awaitable

@@ -3,8 +3,6 @@
 The visit runs on the screen's event loop, so whatever has to wait is a coroutine.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections import Counter

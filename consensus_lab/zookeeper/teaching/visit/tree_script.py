@@ -3,8 +3,6 @@
 As in `script`, each sentence is chosen after the servers have answered. A harm gets a red page, and the visit goes on.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """Draws the course's last page: the learner's lock above the parts of their server, with what has just run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """The screens of `zk show --whole`: the experiments of `whole_script`, and then the course's last page."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor

@@ -4,8 +4,6 @@
 and kills first the leader and then the holder.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.board.terminal import Span

@@ -1,7 +1,5 @@
 """The pictures of a write on its way through the request processors of an ensemble."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.language.sentences import tr

@@ -1,7 +1,5 @@
 """The widgets of the chapter on the inside of ZooKeeper's client."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Callable, Collection, Iterable, Sequence

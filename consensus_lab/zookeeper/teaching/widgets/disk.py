@@ -1,7 +1,5 @@
 """The widgets of the chapter on a server's memory, its files and its start."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import Iterator

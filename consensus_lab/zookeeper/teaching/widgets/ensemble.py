@@ -1,7 +1,5 @@
 """The widgets that show an ensemble of ZooKeeper: its faults, the way of a write, a start, and old reads."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from functools import cache

@@ -1,7 +1,5 @@
 """The widgets of the chapters on what ZooKeeper is for: a master, a lock, a queue and a configuration."""
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus_lab.board.slide import Card, Scene

@@ -1,7 +1,5 @@
 """Calls that widgets make to a real server in memory."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client.packet import Packet
 from consensus_lab.zookeeper.core.acl_cache import OPEN_ACL_UNSAFE
 from consensus_lab.zookeeper.core.server import Server

@@ -1,7 +1,5 @@
 """The widgets that show an outage on an axis of time: what becomes of a session, and of its ephemeral node."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cache

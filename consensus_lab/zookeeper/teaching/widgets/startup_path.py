@@ -1,7 +1,5 @@
 """The picture of a server's startup: its steps along a winding path, each with its result."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.language.sentences import tr

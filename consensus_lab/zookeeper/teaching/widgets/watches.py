@@ -1,7 +1,5 @@
 """The widgets of the chapter on watches: which events a client gets."""
 
-from __future__ import annotations
-
 from concurrent.futures import Future
 from functools import cache
 from typing import Any, NamedTuple

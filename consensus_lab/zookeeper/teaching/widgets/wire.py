@@ -1,7 +1,5 @@
 """The widgets that show bytes on the wire, field by field."""
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Board, Bytes, Field
 from consensus_lab.site.widgets import Panel, Shown, widget

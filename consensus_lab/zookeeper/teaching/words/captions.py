@@ -4,8 +4,6 @@ A sentence is made of clauses, such as "c1 deletes /lock". They come from `serve
 `client_captions`. If a round has none of those, this module describes the messages that have arrived in it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import partial
 

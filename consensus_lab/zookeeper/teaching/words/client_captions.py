@@ -1,7 +1,5 @@
 """Puts the events of clients into words: changes of their connections, the ends of their recipes, and failed calls."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from enum import Enum, auto
 

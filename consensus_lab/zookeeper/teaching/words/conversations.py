@@ -1,7 +1,5 @@
 """Better words for the messages that have just arrived. By itself, a reply does not say which request it answers."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.kernel.display import message_text

@@ -3,8 +3,6 @@
 Importing this module attaches both to the classes of the messages.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -3,8 +3,6 @@
 Similar requests of several clients share one clause, such as "c1 and c2 create one node each under /lock".
 """
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterator, Sequence
 
 from consensus_lab.kernel import Address

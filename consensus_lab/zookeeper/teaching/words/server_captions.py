@@ -4,8 +4,6 @@ A function returns or yields clauses, which `captions` turns into sentences. Som
 round, so that one clause can name several clients.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterator, Sequence
 

@@ -1,7 +1,5 @@
 """Faulty parts of the client library and of the server's request processors, for stories and turns."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client.cnxn import ClientCnxn
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.core.changes import OutstandingChanges

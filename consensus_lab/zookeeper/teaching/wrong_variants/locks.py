@@ -1,7 +1,5 @@
 """Two locks and a master, each with one mistake."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import KazooState, Watcher, again, enter, leave
 from consensus_lab.zookeeper.recipes.election import Master
 from consensus_lab.zookeeper.recipes.exactly_once import number

@@ -1,7 +1,5 @@
 """Faulty queues, and a faulty double barrier."""
 
-from __future__ import annotations
-
 from consensus_lab.zookeeper.client import NoNodeError, Watcher, again
 from consensus_lab.zookeeper.recipes.barriers import DoubleBarrier
 from consensus_lab.zookeeper.recipes.exactly_once import create_once, delete_once

@@ -1,7 +1,5 @@
 """Faulty recipes for configurations, numbers, groups and workers."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from consensus_lab.zookeeper.client import Watcher, again

@@ -1,7 +1,5 @@
 """The faulty clients and server parts that the stories about sessions run."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 

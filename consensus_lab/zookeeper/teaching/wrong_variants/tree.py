@@ -1,7 +1,5 @@
 """The faulty clients and server parts that the stories about the tree run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

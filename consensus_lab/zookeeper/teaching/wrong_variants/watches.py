@@ -1,7 +1,5 @@
 """A client and two servers that handle watches wrongly."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from typing import Any
 

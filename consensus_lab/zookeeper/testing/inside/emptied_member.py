@@ -5,8 +5,6 @@ last test left off. So at one zxid every member swaps its tree for a new one, an
 then on it is as if the earlier transactions had led to an empty tree, even for a member that is killed and restarted.
 """
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -4,8 +4,6 @@ So it needs no fork and no lock on files, and runs on Windows. A reset puts a wh
 takes only a few milliseconds, and nothing that a test has done can survive it.
 """
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

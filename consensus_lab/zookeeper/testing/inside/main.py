@@ -1,7 +1,5 @@
 """The program of a test's server: it serves clients, carries out its parent's orders, and ends with its parent."""
 
-from __future__ import annotations
-
 import gc
 import logging
 import os

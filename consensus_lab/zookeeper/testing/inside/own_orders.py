@@ -4,8 +4,6 @@ An *order* is a command that the test's process sends to a server. A real server
 key in zoo.cfg, but in a test nobody would read that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from math import inf

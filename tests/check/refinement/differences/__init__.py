@@ -5,8 +5,6 @@ exact condition. If a step of ours is neither in Zab.tla nor here, our ZAB has a
 this list has an error.
 """
 
-from __future__ import annotations
-
 from tests.check.refinement.differences.connections import (
     EachElectsForItself,
     LeadsOnWithoutAQuorum,

@@ -1,7 +1,5 @@
 """Helper functions for histories and channels that several differences need."""
 
-from __future__ import annotations
-
 from tests.check.models.zab_spec_state import History, Message, State, Zxid, replace_at
 
 

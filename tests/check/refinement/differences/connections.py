@@ -1,7 +1,5 @@
 """Differences in the connections between leaders and learners: here each server notices a loss by itself."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from tests.check.models.zab_spec_failures import remove_learner, shut_down

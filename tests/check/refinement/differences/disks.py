@@ -1,7 +1,5 @@
 """Differences because of disks: in Zab.tla a write takes no time, and nothing is lost."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tests.check.models.zab_spec_state import (

@@ -1,7 +1,5 @@
 """How a follower is brought up to date: in Zab.tla NEWLEADER carries the whole history."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from tests.check.models.zab_spec_state import BROADCAST, FOLLOWING, SYNCHRONIZATION, Message, Server, State

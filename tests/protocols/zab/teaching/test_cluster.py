@@ -1,7 +1,5 @@
 """The cluster of the home page is a real run, and what the page says of it is true."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

@@ -1,7 +1,5 @@
 """A member of an ensemble in this process, and other servers that a test plays on loopback sockets."""
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import AsyncIterator

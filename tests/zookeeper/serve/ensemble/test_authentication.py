@@ -1,7 +1,5 @@
 """How servers prove to each other who they are, without sockets: passwords, and names in certificates."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 

@@ -1,7 +1,5 @@
 """A caller that does not say who it is gets little time and memory, on every port between members."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import struct

@@ -1,7 +1,5 @@
 """A server is reached at whichever of its addresses answers."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 from contextlib import ExitStack

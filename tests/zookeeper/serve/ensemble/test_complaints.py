@@ -1,7 +1,5 @@
 """What the log says of troubles between members, and how often."""
 
-from __future__ import annotations
-
 import logging
 
 import pytest

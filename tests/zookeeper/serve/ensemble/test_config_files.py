@@ -1,7 +1,5 @@
 """zoo.cfg and its dynamic files, as a change of the ensemble leaves them, and a start finds them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A message belongs to one connection: it never travels on the next one, and a learner takes nothing out of turn."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A follower that hears a vote before it notices that its leader is gone does not forget the vote."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from consensus_lab.protocols.election.messages import NOBODY, Notification, State

@@ -1,7 +1,5 @@
 """Who is called back on the election port, and what a stranger can cost there. A test plays the other servers."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import socket

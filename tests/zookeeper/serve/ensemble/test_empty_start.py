@@ -1,7 +1,5 @@
 """With default settings, a member without data helps elect no leader that lacks a committed write."""
 
-from __future__ import annotations
-
 import shutil
 from contextlib import ExitStack, closing
 from pathlib import Path

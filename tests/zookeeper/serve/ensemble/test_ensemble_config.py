@@ -1,7 +1,5 @@
 """Which lines of zoo.cfg make a server a member of an ensemble, and what is said where they do not fit."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What a leader tells a learner from its files: everything without a gap, or nothing."""
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from contextlib import nullcontext, suppress

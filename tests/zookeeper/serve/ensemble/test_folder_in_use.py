@@ -1,7 +1,5 @@
 """A folder of `zk ensemble --data` belongs to one ensemble at a time."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from contextlib import ExitStack

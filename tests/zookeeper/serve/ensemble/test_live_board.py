@@ -1,7 +1,5 @@
 """The board of a running ensemble shows its leader, and the znodes that the committed writes have left."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

@@ -3,8 +3,6 @@
 With `--soak` there are 200 sequences on the library's ZAB, and 10 on a log. `-rP` prints how often track was lost.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 import socket

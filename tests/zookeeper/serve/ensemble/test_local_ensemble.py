@@ -1,7 +1,5 @@
 """`consensus-lab zk ensemble`, as a teacher uses it: real processes, ended and started by what is typed."""
 
-from __future__ import annotations
-
 import re
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """What the log says while a member catches up, or cannot. The test plays the other servers."""
 
-from __future__ import annotations
-
 import asyncio
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A member starts on an empty folder with db.autocreate=false. A test plays the others."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """An observer follows the followers that the active configuration names, also after a change of the ensemble."""
 
-from __future__ import annotations
-
 import asyncio
 from types import SimpleNamespace
 from typing import Any

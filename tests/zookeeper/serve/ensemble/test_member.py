@@ -1,7 +1,5 @@
 """A member of an ensemble, in this process: what it says in its log, and that it may have no clients."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """What a member holds in memory is limited by bytes: its files, a long history, what waits for disk or learner."""
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import threading

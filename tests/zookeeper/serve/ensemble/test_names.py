@@ -1,7 +1,5 @@
 """Host names of members: looked up for every call, never on the event loop, and confirmed for certificates."""
 
-from __future__ import annotations
-
 import asyncio
 import socket
 import threading

@@ -1,7 +1,5 @@
 """An observer that follows a follower loses nothing that is committed, also if that follower is behind."""
 
-from __future__ import annotations
-
 import asyncio
 from pathlib import Path
 

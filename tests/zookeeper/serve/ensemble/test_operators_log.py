@@ -1,7 +1,5 @@
 """What the log tells an operator who has made a mistake, or has lost a member. The test plays the other servers."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import re

@@ -1,7 +1,5 @@
 """What servers have recorded becomes one trace: the same run, which the simulator can repeat."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from random import Random

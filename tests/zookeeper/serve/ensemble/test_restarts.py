@@ -1,7 +1,5 @@
 """A server is ended and starts again with its files. A test plays the others."""
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import suppress
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A test plays the other servers of an ensemble, correct ones and wrong ones. Our server is real, and serves on."""
 
-from __future__ import annotations
-
 import asyncio
 import struct
 import threading

@@ -1,7 +1,5 @@
 """A large tree goes to a learner in small pieces, and other work is done between them."""
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Callable

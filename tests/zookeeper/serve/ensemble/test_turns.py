@@ -1,7 +1,5 @@
 """No turn of the event loop grows with the history: a long one is sent, and applied, in parts."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable, Iterator
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """Any class that the lessons or `check` take can carry a real server."""
 
-from __future__ import annotations
-
 import inspect
 from pathlib import Path
 from types import SimpleNamespace

@@ -3,8 +3,6 @@
 The servers here run with stopped clocks. If one of them left some work to its next tick, the client would wait forever.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from collections.abc import Callable, Iterator

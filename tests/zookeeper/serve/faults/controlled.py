@@ -1,7 +1,5 @@
 """Real servers that take orders, and kazoo's clients for them."""
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, contextmanager, suppress

@@ -1,7 +1,5 @@
 """Faults on a single server, as kazoo's client meets them."""
 
-from __future__ import annotations
-
 import socket
 import threading
 from collections.abc import Iterator

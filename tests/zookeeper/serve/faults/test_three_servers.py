@@ -1,7 +1,5 @@
 """Faults on an ensemble. No timeout is ever over here, so each call must bring about its effect itself."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from random import Random
 

@@ -1,7 +1,5 @@
 """Faults that are typed into `consensus-lab zk ensemble`, on real processes."""
 
-from __future__ import annotations
-
 import re
 import socket
 import time

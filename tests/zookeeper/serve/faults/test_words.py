@@ -1,7 +1,5 @@
 """What users give to a fault, in a call or as a typed word. No server is started."""
 
-from __future__ import annotations
-
 import asyncio
 from datetime import timedelta
 from pathlib import Path

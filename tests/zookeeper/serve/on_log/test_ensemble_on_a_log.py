@@ -1,7 +1,5 @@
 """`consensus-lab zk ensemble --log`, as a student uses it: real processes on a class of one's own."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import time

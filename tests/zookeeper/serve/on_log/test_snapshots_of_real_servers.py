@@ -1,7 +1,5 @@
 """Real servers on a log keep their journals short, and a snapshot brings back a server that has missed much."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

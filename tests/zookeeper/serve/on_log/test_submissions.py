@@ -1,7 +1,5 @@
 """When a server hands a waiting command to its log again."""
 
-from __future__ import annotations
-
 from consensus_lab.protocols.replicated_log import Deliver, Submit
 from consensus_lab.zookeeper.on_log.commands import DeliveredLog
 from consensus_lab.zookeeper.serve.on_log.submissions import Submissions

@@ -1,7 +1,5 @@
 """A recipe that does not fit kazoo's is refuted on a real server, and the library's own recipes are not."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.grading.findings import Refuted

@@ -1,7 +1,5 @@
 """Each requirement on a lock's node rejects the flaw that it names, and accepts correct locks of several designs."""
 
-from __future__ import annotations
-
 import uuid
 
 import pytest

@@ -1,7 +1,5 @@
 """Project 23: a right log and lock pass on real servers, and each known bug is refuted with its cause."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 

@@ -1,7 +1,5 @@
 """Logs, snapshots and captured connections are read aloud; what is damaged or none of these is named."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 from contextlib import suppress

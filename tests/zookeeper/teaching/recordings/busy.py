@@ -1,7 +1,5 @@
 """The recordings of three busy servers, written without servers. n3 leads, and n1 has the client."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Each round of the live board agrees with the lines that the servers have recorded."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from collections import defaultdict

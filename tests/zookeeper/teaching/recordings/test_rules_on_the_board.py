@@ -1,7 +1,5 @@
 """The live board runs a learner's rules, but only those that it is given, and it survives their failures."""
 
-from __future__ import annotations
-
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path

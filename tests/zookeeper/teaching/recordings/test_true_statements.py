@@ -1,7 +1,5 @@
 """The live board claims no more than the recordings show."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from unittest.mock import Mock

@@ -1,7 +1,5 @@
 """Under any load the live board stays true, keeps only the latest rounds, and does not grow."""
 
-from __future__ import annotations
-
 import gc
 import json
 import re

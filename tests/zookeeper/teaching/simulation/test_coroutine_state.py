@@ -1,7 +1,5 @@
 """Two runs of a coroutine count as one state only if nothing can tell them apart."""
 
-from __future__ import annotations
-
 import gc
 import re
 from collections import defaultdict, deque

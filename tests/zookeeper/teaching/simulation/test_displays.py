@@ -1,7 +1,5 @@
 """The panes that server and clients offer to a screen: the tree of nodes, and the recipe's lines."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel.display import message_text
 from consensus_lab.narrator.steps import sentence
 from consensus_lab.presentation.labels import key_values

@@ -1,7 +1,5 @@
 """The number of events that clients cause who take turns with one lock."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Locks in every schedule, with one session that may end at any moment; and the mistakes that this finds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

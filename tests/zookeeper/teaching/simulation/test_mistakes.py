@@ -1,7 +1,5 @@
 """The usual mistakes of a recipe are told in a sentence, with the line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from types import SimpleNamespace
 

@@ -1,7 +1,5 @@
 """Every recipe is searched in all schedules: nobody goes in where another is, nobody fails, and all come to an end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

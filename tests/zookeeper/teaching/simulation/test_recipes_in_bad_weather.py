@@ -3,8 +3,6 @@
 Each one that needs no other client comes to its end.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

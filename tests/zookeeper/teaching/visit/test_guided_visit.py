@@ -4,8 +4,6 @@
 elect another leader in each run, so without --record only the words of that picture are compared.
 """
 
-from __future__ import annotations
-
 import asyncio
 import re
 from pathlib import Path

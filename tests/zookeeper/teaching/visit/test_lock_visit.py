@@ -1,7 +1,5 @@
 """`zk show --lock` and `zk run --lock`, with real servers and clients, on right and wrong locks."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import subprocess

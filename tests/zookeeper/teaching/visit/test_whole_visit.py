@@ -1,7 +1,5 @@
 """`zk show --whole`: its experiments on real servers, and the course's last page."""
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """A learner at the screen of `zk show --guided`, without a terminal but with real servers."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from concurrent.futures import ThreadPoolExecutor

@@ -1,7 +1,5 @@
 """ZooKeeper's free board with three servers: the clients' sessions, znodes and watches outlive a server."""
 
-from __future__ import annotations
-
 import pytest
 
 from consensus_lab.language.bad_input import BadInput

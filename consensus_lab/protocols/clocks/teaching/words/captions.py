@@ -1,7 +1,5 @@
 """The sentences under the board of the replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View

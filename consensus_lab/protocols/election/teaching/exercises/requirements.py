@@ -8,8 +8,6 @@ trying the first options.
 `judges_votes` also accepts a ZAB server, for lesson 16.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.pictures.values import (

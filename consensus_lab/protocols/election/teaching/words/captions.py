@@ -8,8 +8,6 @@ A `fact` is a sentence about one server, and `told` merges equal facts about sev
 a verb is written in both forms: ``{who} {who:is|are} elected``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Sequence
 from typing import Any, NamedTuple
 

@@ -4,8 +4,6 @@
 along a message's line, and `speech` says in plain words what the message means.
 """
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 from consensus_lab.presentation.picture import Chip

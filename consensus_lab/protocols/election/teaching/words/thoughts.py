@@ -2,8 +2,6 @@
 or ignores a message. The boards of ZAB use some of these thoughts, too.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 

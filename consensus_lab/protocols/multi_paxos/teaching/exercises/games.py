@@ -4,8 +4,6 @@ A game is a puzzle: one rule of the protocol is wrong, and the student must writ
 schedule that violates an invariant.
 """
 
-from __future__ import annotations
-
 from functools import cache
 
 from consensus_lab.grading.schedules import Game

@@ -8,8 +8,6 @@ single node, plays all other nodes itself, and checks each reaction. `node.must`
 failing case shrinks toward the first option.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

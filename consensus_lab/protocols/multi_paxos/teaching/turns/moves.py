@@ -3,8 +3,6 @@
 Each class replaces the rule that runs at one turn.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.multi_paxos.messages import LeaderSilent, Prepare, State
 from consensus_lab.protocols.multi_paxos.server import Server

@@ -6,8 +6,6 @@ Equal facts about several nodes or several values of {what} become one sentence,
 word has a singular and a plural form, as in {who:votes|vote}. See `presentation.facts`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -4,8 +4,6 @@ A `token` travels along a message's line, and `speech` is what its sender would 
 `on_arrow` is its label in a diagram, and `on_clock` names a running timer.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.display import brief, message_text
 from consensus_lab.language.sentences import tr

@@ -4,8 +4,6 @@ Written as code, these messages are nested three deep, and the lesson's handout 
 introduce all of them.
 """
 
-from __future__ import annotations
-
 from consensus_lab.grading.pictures.values import facts_of_case, text_of_value
 from consensus_lab.grading.promises.single_node import sending, short
 from consensus_lab.kernel import Address

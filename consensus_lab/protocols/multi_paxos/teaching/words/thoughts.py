@@ -1,7 +1,5 @@
 """What a node of Multi-Paxos thinks when a message alone does not explain its step."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival

@@ -4,8 +4,6 @@ A game is a puzzle: one rule is wrong, and the student must write a schedule tha
 violates Agreement. Each has a title, the runs that are allowed, and the invariant.
 """
 
-from __future__ import annotations
-
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always
 from consensus_lab.check.engine.select_engine import Engine, has_numpy

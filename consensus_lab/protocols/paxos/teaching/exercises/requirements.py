@@ -8,8 +8,6 @@ A requirement is a function that plays one random test. It puts the student's cl
 failing case shrinks toward the first option.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterator
 from typing import NamedTuple

@@ -3,8 +3,6 @@
 Each class replaces the rule that runs at one turn.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.paxos.acceptor import Acceptor
 from consensus_lab.protocols.paxos.learner import Learner

@@ -4,8 +4,6 @@ As on the board, a grid has a row for each acceptor and a column for each ballot
 vote. That of a proposer or a learner holds only what that node knows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Mapping, Set
 
 from consensus_lab.grading.pictures.values import (

@@ -1,7 +1,5 @@
 """What a node of Paxos thinks when it rejects, ignores or retries something."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival, Names

@@ -4,8 +4,6 @@ A requirement is a randomized test. It runs a single node with the student's cla
 `trial.kind`, and plays the other nodes itself. `pick` draws the details of a case.
 """
 
-from __future__ import annotations
-
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, subset
 from consensus_lab.grading.promises.trial import Trial

@@ -6,8 +6,6 @@ by trying the first option of each call. The same solution must always get the s
 tests, so keep the order and the number of these calls.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Sequence
 from random import Random

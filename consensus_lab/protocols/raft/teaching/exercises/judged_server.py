@@ -8,8 +8,6 @@ The first check that fails ends the test, and its `why` explains the mistake to 
 student. So the checks with the most specific explanations come first.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from typing import Any
 

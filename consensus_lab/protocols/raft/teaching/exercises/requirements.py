@@ -7,8 +7,6 @@ of its steps with a correct server's. An exercise only chooses the number of eve
 its `favorites`: the more often it lists an event, the more likely that event is.
 """
 
-from __future__ import annotations
-
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import Short

@@ -7,8 +7,6 @@ A step takes the receiver of a message from `step.old` to `step.new`. In its fac
 joined into one sentence, so each verb has two forms, as in {who:votes|vote}.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import cast
 

@@ -1,7 +1,5 @@
 """The names of entries, and the colors of terms."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from consensus_lab.language.sentences import tr

@@ -1,7 +1,5 @@
 """Logs, events and states in words, for the grader's reports on the Raft lesson."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.grading.pictures.values import chips_of, facts_of_case, usual_fields

@@ -1,7 +1,5 @@
 """What a server thinks when it rejects a message, gets a reply, or stops leading."""
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival
 from consensus_lab.protocols.raft import messages as m

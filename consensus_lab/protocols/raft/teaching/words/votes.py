@@ -1,7 +1,5 @@
 """How votes and pre-votes are worded in pictures, captions and the grader's reports."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.language.sentences import tr

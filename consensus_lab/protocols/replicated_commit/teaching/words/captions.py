@@ -4,8 +4,6 @@ A group acts only when an entry is in its log. So `of_step` says just what has a
 and `of_results` says what the groups have made of it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

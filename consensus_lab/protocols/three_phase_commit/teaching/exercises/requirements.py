@@ -4,8 +4,6 @@ A requirement is a randomized test. It runs a single node with the student's cla
 `trial.kind`, and plays the other nodes itself. `pick` draws the details of a case.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

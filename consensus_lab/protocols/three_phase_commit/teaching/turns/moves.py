@@ -3,8 +3,6 @@
 Each class replaces one rule.
 """
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context, Recovered
 from consensus_lab.protocols.three_phase_commit.messages import (
     Abort,

@@ -1,7 +1,5 @@
 """The sentences that describe the steps of three-phase commit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.presentation.facts import DETAIL, RESULT, Arrival, Fact, fact

@@ -3,8 +3,6 @@
 A reason is given only if the step bears it out, whoever has written the rule.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 from consensus_lab.kernel import View

@@ -3,8 +3,6 @@
 A `token` travels along a message's line, and `speech` is what its sender would say.
 """
 
-from __future__ import annotations
-
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.labels import shown
 from consensus_lab.presentation.picture import Chip, Tone, tone_of

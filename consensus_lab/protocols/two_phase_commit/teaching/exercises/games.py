@@ -5,8 +5,6 @@ A game is a puzzle in which a student writes a schedule that violates an invaria
 the invariant, which must hold `Always`, or once nothing more can happen (`Quiescent`).
 """
 
-from __future__ import annotations
-
 from consensus_lab.check import explore
 from consensus_lab.check.claims import Always, Quiescent
 from consensus_lab.grading.schedules import Game

@@ -5,8 +5,6 @@ A requirement is a randomized test. It runs a single node with the student's cla
 lesson on three-phase commit shares the helpers at the top.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from consensus_lab.grading.pictures.values import facts_of_case

@@ -4,8 +4,6 @@ Three-phase commit shares those about votes and decisions. The two protocols hav
 `State` in common, so states are compared by their names.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from types import ModuleType
 

@@ -4,8 +4,6 @@ The rules know nothing of money. A cast with other participants than the example
 words that fit any transfer.
 """
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from consensus_lab.kernel import Address, View

@@ -3,8 +3,6 @@
 Each class replaces the rule that runs at one turn.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from consensus_lab.kernel import Context, Recovered, upon

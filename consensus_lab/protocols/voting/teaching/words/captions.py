@@ -6,8 +6,6 @@ Equal facts about several nodes become one sentence, so a verb has a singular an
 plural form, as in {who:votes|vote}. See `presentation.facts`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from consensus_lab.kernel import View

@@ -1,7 +1,5 @@
 """What an acceptor thinks when it rejects a proposal."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel.display import brief
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.facts import Arrival

@@ -1,7 +1,5 @@
 """How the report of a failing exercise shows ZAB. Importing this module sets it up."""
 
-from __future__ import annotations
-
 from consensus_lab.grading.pictures.values import (
     chips_of,
     facts_of_case,

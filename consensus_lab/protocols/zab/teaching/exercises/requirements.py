@@ -8,8 +8,6 @@ often. After a failure, the grader looks for a simpler case by trying the first 
 Steps inside `quietly` only prepare the case, so the report leaves them out.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from contextlib import suppress
 from typing import Any

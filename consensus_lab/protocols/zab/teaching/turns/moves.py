@@ -1,7 +1,5 @@
 """The moves that the turns offer, besides those in wrong_variants.py."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import Context
 from consensus_lab.protocols.zab.messages import ACK, NEWLEADER, Truncated
 from consensus_lab.protocols.zab.peer import Peer

@@ -1,7 +1,5 @@
 """What the alarm under a board of ZAB says to a reader who knows no notation."""
 
-from __future__ import annotations
-
 from consensus_lab.kernel import View
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.reading import running

@@ -6,8 +6,6 @@ written in both forms: ``{who} {who:enters|enter} epoch 2``. The sentences about
 election come from that protocol.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 

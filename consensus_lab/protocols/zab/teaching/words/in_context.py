@@ -4,8 +4,6 @@ A DIFF does not list the writes that follow it, and a response does not repeat i
 request. Where the state leaves no doubt about these, the picture names them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import islice
 

@@ -6,8 +6,6 @@ along a message's line, and `speech` says in plain words what the message means.
 "TRUNC 1.1", which keeps 1.1.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel.display import brief, message_text

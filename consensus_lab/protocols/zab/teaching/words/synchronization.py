@@ -1,7 +1,5 @@
 """Why a leader has chosen DIFF, TRUNC or SNAP for a learner."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.kernel import Address

@@ -1,7 +1,5 @@
 """What a server of ZAB concludes, if no message says why it acts or waits."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from consensus_lab.kernel import Address, Disconnected, View

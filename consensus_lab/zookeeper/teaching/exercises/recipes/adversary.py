@@ -15,8 +15,6 @@ Other exercises use the library hypothesis to draw and shrink their cases. We do
 choices, and each depends on the requests so far. It is quicker to shrink it by removing moves from it (`shrinking`).
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Iterator
 

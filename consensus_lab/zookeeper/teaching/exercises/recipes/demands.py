@@ -3,8 +3,6 @@
 As in `grading.promises.due`, a demand judges nothing, and it must hold for every recipe that passes the check.
 """
 
-from __future__ import annotations
-
 from consensus_lab.grading.promises.due import Demand, Words, has
 from consensus_lab.language.sentences import tr
 

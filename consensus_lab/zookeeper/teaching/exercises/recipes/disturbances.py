@@ -1,7 +1,5 @@
 """Games (test runs) that disturb the simplest case systematically: once before each step, or again and again."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from functools import partial
 

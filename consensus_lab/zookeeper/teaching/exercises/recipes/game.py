@@ -1,7 +1,5 @@
 """A game is one test run of a student's recipe. It is played move by move, and the requirement checks each move."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from typing import Literal, NamedTuple
 

@@ -1,7 +1,5 @@
 """The test of a worker that joins a list, and joins it again after a restart."""
 
-from __future__ import annotations
-
 from functools import partial
 from itertools import pairwise
 

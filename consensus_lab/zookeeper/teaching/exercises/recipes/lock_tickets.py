@@ -4,8 +4,6 @@ Each plays one fixed run and checks for one harm. It accepts anything else that 
 because the lesson's other checks judge that. A failed `trial.require` raises `Broken`, which is no `Exception`.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from consensus_lab.grading.promises.trial import Trial

@@ -3,8 +3,6 @@
 Each class draws test cases, and checks the recipe in them. `promise.Requirement` explains the methods they override.
 """
 
-from __future__ import annotations
-
 import re
 from functools import partial
 from typing import Any, ClassVar

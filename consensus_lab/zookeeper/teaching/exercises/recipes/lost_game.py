@@ -1,7 +1,5 @@
 """A game (test run) in which a student's recipe has failed: why, how to repeat it, and which call the recipe lacks."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass

@@ -9,8 +9,6 @@ server. Writes that were committed elsewhere wait in a list, until something mak
 A replaced leader cannot commit a write. The client loses its connection instead, and its next server lags just as far.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.grading.judged import tally

@@ -6,8 +6,6 @@ client has run, such as the one that should have woken it. A condition that has 
 been right for that client, so we also show what it was for the client that came to it last.
 """
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from contextlib import suppress

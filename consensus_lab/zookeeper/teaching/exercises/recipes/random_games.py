@@ -1,7 +1,5 @@
 """Games (test runs) with random cases, random schedules and random faults."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from functools import partial
 from random import Random

@@ -1,7 +1,5 @@
 """Plays a game again in the general simulator, whose steps a report lists and the screen can open."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from consensus_lab.kernel import Cast

@@ -3,8 +3,6 @@
 The game is also played again in the general simulator, a `World`, so that the student can open it on the screen.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby

@@ -7,8 +7,6 @@ This is several times faster than the general simulator, `World`, because the ob
 log, from which `report.Replay` can repeat it in a `World`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from dataclasses import dataclass, field, replace
 from enum import Enum

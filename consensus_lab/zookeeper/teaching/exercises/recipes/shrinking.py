@@ -8,8 +8,6 @@ The ordinary steps of clients need no such search: a step that has become imposs
 any that are missing at the end.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator
 
 from consensus_lab.user_code.breakpoints import breakpoints

@@ -4,8 +4,6 @@ The server, kazoo's client and the student's client run in this process. No chec
 `settle` waits until the student's client has nothing left to do, and then the result is certain.
 """
 
-from __future__ import annotations
-
 import asyncio
 import threading
 from asyncio import to_thread

@@ -4,8 +4,6 @@ Each client repeats one job. When it loses its connection, it finishes or abando
 session. It cannot know which of its ephemeral nodes exist, and ending the old session removes them all.
 """
 
-from __future__ import annotations
-
 import threading
 import time
 from collections import Counter

@@ -1,7 +1,5 @@
 """Talks to a simulated ensemble of whole ZooKeeper servers, as its clients do."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from consensus_lab.protocols.zab.invariants import peers

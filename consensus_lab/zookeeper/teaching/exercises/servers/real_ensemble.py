@@ -7,8 +7,6 @@ which runs that program in a process of its own (see `trial_process`).
 Where Apache's ZooKeeper server is installed, it can be a member of the ensemble, too.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 import json

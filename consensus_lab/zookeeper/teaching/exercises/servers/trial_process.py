@@ -5,8 +5,6 @@ and prints one `TrialOutcome` as JSON. It stops its servers early when its input
 grader is killed.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import os

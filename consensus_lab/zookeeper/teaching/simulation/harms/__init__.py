@@ -7,8 +7,6 @@ A harm's sentence must be true of any run, and not only of its story. A viewer m
 learner's program may sleep or ignore a reply. A harm may also go unnoticed, so its silence proves nothing.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from consensus_lab.kernel import Address, View

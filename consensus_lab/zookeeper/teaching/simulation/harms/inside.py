@@ -1,7 +1,5 @@
 """What a program suffers if the client library or one of the server's request processors is faulty."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from consensus_lab.kernel import Address, View, invariant

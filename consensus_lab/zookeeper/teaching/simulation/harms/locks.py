@@ -1,7 +1,5 @@
 """What can go wrong in a line of clients, besides two holders: a needless wake-up, a stale write, or two masters."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextlib import suppress
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """What can go wrong with queues and barriers, and the workloads that show it."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from typing import ClassVar
 

@@ -1,7 +1,5 @@
 """What can go wrong with configurations, numbers, groups and workers, and the workloads that show it."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from itertools import combinations
 from typing import ClassVar

@@ -1,7 +1,5 @@
 """The harms of the chapter on sessions: a node that vanishes too early or stays too long, and a missing warning."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from consensus_lab.kernel import View, invariant

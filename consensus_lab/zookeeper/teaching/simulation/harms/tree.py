@@ -1,7 +1,5 @@
 """The harms of the chapter on the tree: a lost or doubled update, two masters, and a node that only seems to exist."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from consensus_lab.kernel import Address, View, invariant

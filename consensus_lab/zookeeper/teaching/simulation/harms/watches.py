@@ -1,7 +1,5 @@
 """What can go wrong with a watch: a client misses a change, or gets an event that it has not asked for."""
 
-from __future__ import annotations
-
 from typing import ClassVar
 
 from consensus_lab.kernel import View, invariant

@@ -6,8 +6,6 @@ play a game without faults. Then they repeat its moves up to some moment, inject
 A `StageCase` provides the actions of a game: `case.starts` start the processes, and `case.tasks` submit the tasks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 

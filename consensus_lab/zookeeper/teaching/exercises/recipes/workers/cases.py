@@ -1,7 +1,5 @@
 """The test cases for masters and workers: which processes run, which tasks are submitted, and who may fail."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from functools import partial
 from typing import NamedTuple

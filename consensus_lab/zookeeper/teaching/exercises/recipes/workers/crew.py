@@ -1,7 +1,5 @@
 """Runs a finished program on a free board: c1 is a master, c2 and c3 are workers, and c4 submits a few tasks."""
 
-from __future__ import annotations
-
 from contextlib import suppress
 from typing import Any
 

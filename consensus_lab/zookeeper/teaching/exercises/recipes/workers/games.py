@@ -4,8 +4,6 @@ It plays undisturbed games first, then games with faults at chosen moments, then
 failure names the student's class instead of a method, because the mistake of a master often shows in a worker.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import partial

@@ -7,8 +7,6 @@ use all other nodes freely.
 A failure begins with the name that the handout gives the requirement, such as DONE or NO WASTE.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple

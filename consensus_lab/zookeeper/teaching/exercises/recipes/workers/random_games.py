@@ -9,8 +9,6 @@ paused during an *event*, which is something that happens elsewhere, such as a n
 Over time, each place gets every combination of a fault and an event.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from functools import partial
 from itertools import product

@@ -5,8 +5,6 @@ cause of a failure is usually an earlier *action*, which is a write or a call of
 read that is out of date by then. So the report follows what the verdict names, and shows each action with its reads.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple

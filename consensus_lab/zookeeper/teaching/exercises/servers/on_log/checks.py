@@ -1,7 +1,5 @@
 """What the tests of a project call to try a student's log on real servers."""
 
-from __future__ import annotations
-
 from types import ModuleType
 from typing import TYPE_CHECKING
 

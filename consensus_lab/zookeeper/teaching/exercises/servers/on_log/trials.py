@@ -9,8 +9,6 @@ Killing a server and waiting shows little, because the others have equal logs an
 fault is chosen to create the one situation in which a certain mistake loses a write.
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import sys

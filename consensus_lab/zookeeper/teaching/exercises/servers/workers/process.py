@@ -6,8 +6,6 @@ When started by hand, it prints each call of `choose` and `do`. The grader adds 
 The process then appends these calls to its "diary", a log file in that folder, and ends when its input is closed.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import os

@@ -8,8 +8,6 @@ Each kill waits for the moment at which it hurts most. A worker is killed inside
 the leading server is killed while workers are storing their results.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess
