@@ -39,11 +39,11 @@ def values(kind: Any) -> st.SearchStrategy[Any]:
     if get_origin(kind) in (Union, UnionType):
         (inner,) = (option for option in get_args(kind) if option is not NoneType)
         return st.none() | values(inner)
+    if get_origin(kind) is jute.Vector:
+        return st.lists(values(get_args(kind)[0]), max_size=4).map(tuple)
     name = getattr(kind, "__metadata__", ("record",))[0]
     if name == "record":
         return of(kind)
-    if name == "vector":
-        return st.lists(values(get_args(get_args(kind)[0])[0]), max_size=4).map(tuple)
     return PLAIN[name]
 
 
