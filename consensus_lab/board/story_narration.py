@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 from consensus_lab.board import scenes
 from consensus_lab.board.branch_rounds import is_injected
-from consensus_lab.board.following import Following, LeftOut, Stretch, not_among
+from consensus_lab.board.following import Following, LeftOut, StorySegment, not_among
 from consensus_lab.board.style import style_of
 from consensus_lab.kernel import Address, View
 from consensus_lab.language.bad_input import BadInput
@@ -54,7 +54,7 @@ class StoryNarration(NamedTuple):
     shows_harm: bool = False  # whether that run violates an invariant
     is_replay: bool = False  # whether other rules have left the script, so that no viewer chooses the later steps
     # Computes the story's rounds in the form in which a branch repeats them. Without it, a branch follows no story.
-    stretches: Callable[[], Sequence[Stretch]] | None = None
+    stretches: Callable[[], Sequence[StorySegment]] | None = None
     recast_at: int | None = None  # the number of steps before an experiment that has changed the cast, if one has
     # Whether a branch is a lecture's prepared what-if. The class will see the rest of the story afterward, so the
     # branch's captions don't name the story's later events.

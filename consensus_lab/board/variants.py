@@ -2,7 +2,7 @@
 
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.language.sentences import in_english, tr, translated
-from consensus_lab.plugins.descriptor import Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Descriptor, descriptor_of
 from consensus_lab.presentation.facts import Names
 from consensus_lab.scenarios.free.boards import title_of_variant
 
@@ -24,7 +24,7 @@ def is_called_broken(stated_variant: str, cast: Cast) -> bool:
     return "broken" in label or "unsafe" in label
 
 
-def _wrong_rules(cast: Cast, subject: Protocol) -> str:
+def _wrong_rules(cast: Cast, subject: Descriptor) -> str:
     """Name those of the subject's wrong variants that a cast has in place of the usual classes."""
     module = subject.absolute(subject.wrong_variants)
     classes = [value for value in cast.parameters.values() if isinstance(value, type) and issubclass(value, Process)]

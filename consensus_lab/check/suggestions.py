@@ -13,7 +13,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.language.command_lines import shell_line
 from consensus_lab.language.sentences import language_option, tr, translated
-from consensus_lab.plugins.descriptor import Check, Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Check, Descriptor, descriptor_of
 from consensus_lab.scenarios.targets import cast_of, protocol_and_role
 
 
@@ -85,7 +85,7 @@ def default_search(target: str, parameters: str, cast: Cast) -> Suggestion | Non
     return Suggestion(tr("The protocol's default bound is likely to finish:"), command_line(target, options))
 
 
-def _parameters_of_rules(typed: Mapping[str, str], cast: Cast, subject: Protocol) -> dict[str, str]:
+def _parameters_of_rules(typed: Mapping[str, str], cast: Cast, subject: Descriptor) -> dict[str, str]:
     """Select the typed parameters that choose rules, such as a variant or a class, and not the size of the cast."""
     classes = [name for name, value in cast.parameters.items() if callable(value)]
     choosing_rules = {*subject.rules, *classes}

@@ -13,7 +13,7 @@ from consensus_lab.cli import exit_on, group_with_examples
 from consensus_lab.cli.progress_line import ProgressLine
 from consensus_lab.course.steps.checking import problems_of as problems_of_step
 from consensus_lab.course.steps.checking import problems_of_diagram
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.turns.checking import problems_of as problems_of_turn
 from consensus_lab.course.turns.checking import store_missing_runs
 from consensus_lab.course.turns.files import FOLDER, Turn, load_turn, turns_of
@@ -144,7 +144,7 @@ def _folder_named(name: str) -> Path:
     return relative_to_cwd(path if lesson_in(path) else find_lesson(name).folder)
 
 
-def _check_steps(lesson: Lesson, steps: list[Step]) -> bool:
+def _check_steps(lesson: Lesson, steps: list[CourseStep]) -> bool:
     """Test these steps of a lesson, and print the result of each. Returns False if one of them has a problem."""
     if not steps or any(incomplete(lesson)):  # A step cannot be tested while files of the lesson are missing.
         return True

@@ -17,7 +17,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
 from consensus_lab.plugins import catalogue
 from consensus_lab.plugins.chapters import listed_stories
-from consensus_lab.plugins.descriptor import FILE, Protocol, descriptor, descriptor_of, is_ours
+from consensus_lab.plugins.descriptor import FILE, Descriptor, descriptor, descriptor_of, is_ours
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.targets import cast_of
 from consensus_lab.user_code.user_files import suggest
@@ -118,7 +118,7 @@ def refuse_broken_board(protocol: str) -> None:
     board_module(protocol, catalogue.protocol(protocol))
 
 
-def refuse_unknown_names(subject: Protocol, target: str) -> None:
+def refuse_unknown_names(subject: Descriptor, target: str) -> None:
     """Raise BadInput if a protocol's descriptor (protocol.toml) names something that does not exist.
 
     Other commands skip this check, because it takes time.
@@ -128,7 +128,7 @@ def refuse_unknown_names(subject: Protocol, target: str) -> None:
     # a descriptor of its own. The main table has the condition "".
     tables = {"": subject}
     for condition, values in subject.when.items():
-        tables[condition] = replace(Protocol(subject.name, cast=subject.cast), **values)
+        tables[condition] = replace(Descriptor(subject.name, cast=subject.cast), **values)
 
     for condition, table in tables.items():
         for key, category, names in table.mentions():
@@ -146,7 +146,7 @@ def refuse_unknown_names(subject: Protocol, target: str) -> None:
 class NameChecker:
     """Looks up the names that the descriptor of one protocol mentions."""
 
-    def __init__(self, subject: Protocol, target: str) -> None:
+    def __init__(self, subject: Descriptor, target: str) -> None:
         from consensus_lab.check.explore import explore
         from consensus_lab.check.linearizability import MODELS
 
@@ -158,7 +158,7 @@ class NameChecker:
             "parameter": set(signature_of(catalogue.protocol(target).cast).parameters),
             "bound": set(signature_of(explore).parameters) - {"cast"},
             "model": set(MODELS),
-            # `_check_cast` fills these two. `Protocol.mentions` yields the casts first, so they are complete in time.
+            # `_check_cast` fills these two. `Descriptor.mentions` yields the casts first, so they are complete in time.
             "role or node": set(),
             "message": set(),
         }

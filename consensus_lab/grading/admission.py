@@ -17,7 +17,7 @@ from typing import NamedTuple
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
-from consensus_lab.plugins.descriptor import Protocol, built_in
+from consensus_lab.plugins.descriptor import Descriptor, built_in
 
 CONSTRUCTING = ("__new__", "__init__", "__post_init__", "__slots__")
 """The members that take effect only when Python builds an object of their class."""
@@ -140,7 +140,7 @@ def remedies_for(kind: type, rules: Collection[str], neighbors: Iterable[type] =
     return remedies
 
 
-def _system_of(base: type) -> Protocol | None:
+def _system_of(base: type) -> Descriptor | None:
     """The subject whose real system can run a subclass of this class."""
     for subject in built_in().values():
         if subject.own_system and subject.own_system.remedies:

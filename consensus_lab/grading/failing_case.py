@@ -27,7 +27,7 @@ from consensus_lab.grading.projects.used_files import companions
 from consensus_lab.grading.reports import Report
 from consensus_lab.grading.runner.child_process import PLUGIN
 from consensus_lab.grading.runner.imports import import_from_source
-from consensus_lab.grading.still_fails import Verdict, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
+from consensus_lab.grading.still_fails import ReplayOutcome, no_longer_fails, rerun, still_fails, suspect_of, verdict_on
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
@@ -89,12 +89,12 @@ def play_again(book: Workbook, exercise: str, debug: bool, step: int | None) -> 
         return ReplayedCase(still_fails(str(error)), printed={})
 
 
-def _verdict_without_case(report: Report) -> Verdict:
+def _verdict_without_case(report: Report) -> ReplayOutcome:
     """The verdict on a grading that has stored no case: the first failure in its report, or success."""
     for result in report.results:
         if result.status != "pass":
-            return Verdict(ExitCode.FAILED, result.message)
-    return Verdict(ExitCode.SUCCESS, tr("There is no failure to show."))
+            return ReplayOutcome(ExitCode.FAILED, result.message)
+    return ReplayOutcome(ExitCode.SUCCESS, tr("There is no failure to show."))
 
 
 def _students_file_filter(book: Workbook) -> Callable[[str], bool]:
@@ -122,7 +122,7 @@ def _whole_test(book: Workbook, test: str) -> ReplayedCase:
     """Run one test with pytest in this process. This is for a failure that has left no case to replay."""
     import pytest
 
-    verdicts = [Verdict(ExitCode.INCONCLUSIVE, tr("There is no failure to show."))]  # The last one counts.
+    verdicts = [ReplayOutcome(ExitCode.INCONCLUSIVE, tr("There is no failure to show."))]  # The last one counts.
 
     class VerdictCollector:
         def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> None:
@@ -149,7 +149,7 @@ def _whole_test(book: Workbook, test: str) -> ReplayedCase:
 class ReplayedCase(NamedTuple):
     """What happened in a replay. A simulated run is described by its `steps`, and any other case by `sentences`."""
 
-    verdict: Verdict
+    verdict: ReplayOutcome
     printed: Mapping[int, str]  # what the rules printed, by the number of the step or sentence
     steps: Sequence[WorldStep] = ()
     sentences: Sequence[str] = ()

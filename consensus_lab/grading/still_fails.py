@@ -23,19 +23,19 @@ from consensus_lab.scenarios.replay import Replayed, replay
 from consensus_lab.sim import Pick, Submit
 
 
-class Verdict(NamedTuple):
+class ReplayOutcome(NamedTuple):
     """What a command says about a repeated run, and the code with which it exits."""
 
     code: ExitCode
     sentence: str
 
 
-def still_fails(reason: str) -> Verdict:
-    return Verdict(ExitCode.FAILED, "✗ " + tr("This run still fails: {reason}", reason=reason))
+def still_fails(reason: str) -> ReplayOutcome:
+    return ReplayOutcome(ExitCode.FAILED, "✗ " + tr("This run still fails: {reason}", reason=reason))
 
 
-def no_longer_fails() -> Verdict:
-    return Verdict(ExitCode.SUCCESS, "✓ " + tr("This run no longer fails."))
+def no_longer_fails() -> ReplayOutcome:
+    return ReplayOutcome(ExitCode.SUCCESS, "✓ " + tr("This run no longer fails."))
 
 
 def rerun(record: Record, cast: Cast) -> Replayed:
@@ -47,7 +47,7 @@ def rerun(record: Record, cast: Cast) -> Replayed:
     return replay(replace(record, lines=record.lines + record.failed.then), cast)
 
 
-def verdict_on(run: Replayed) -> Verdict:
+def verdict_on(run: Replayed) -> ReplayOutcome:
     """Say whether a run that `rerun` has replayed still fails.
 
     With changed code, a recorded step may have become impossible. If that happens before the last recorded fault, the
@@ -68,16 +68,16 @@ def verdict_on(run: Replayed) -> Verdict:
             "This run is no longer possible, because step {step} cannot happen now. Nothing fails before that step, "
             "but other runs may still fail."
         )
-        verdict = Verdict(ExitCode.INCONCLUSIVE, tr(gone, step=len(run.trace) + 1))
+        verdict = ReplayOutcome(ExitCode.INCONCLUSIVE, tr(gone, step=len(run.trace) + 1))
     elif goal:
         verdict = _verdict_on_progress(run, goal)
     elif failed.claim == RAISED or broke_invariant:  # the recorded run ended with an exception or a violation
         verdict = no_longer_fails()  # If the error or the violation had recurred, we would have returned above.
     else:
         unknown = tr("This run failed a check that a trace cannot record. Repeat the command that found it.")
-        verdict = Verdict(ExitCode.INCONCLUSIVE, unknown)
+        verdict = ReplayOutcome(ExitCode.INCONCLUSIVE, unknown)
     lines = [*_first_changed_step(run), verdict.sentence]
-    return Verdict(verdict.code, "\n".join(lines))
+    return ReplayOutcome(verdict.code, "\n".join(lines))
 
 
 def suspect_of(run: Replayed) -> Suspect | None:
@@ -140,7 +140,7 @@ def _first_changed_step(run: Replayed) -> list[str]:
     ]
 
 
-def _verdict_on_progress(run: Replayed, goal: Invariant) -> Verdict:
+def _verdict_on_progress(run: Replayed, goal: Invariant) -> ReplayOutcome:
     """Say whether a replayed run still misses its liveness goal.
 
     Corrected code may send new messages, which the recorded steps never deliver. So if the replay differs from the
@@ -164,7 +164,7 @@ def _verdict_on_progress(run: Replayed, goal: Invariant) -> Verdict:
             return still_fails(explained(in_clauses(str(player.raised)), player.raised))
         if not stalled:
             note = tr("The recorded steps end too early for your new code, so the run was continued without faults.")
-            return Verdict(ExitCode.SUCCESS, f"{note}\n{no_longer_fails().sentence}")
+            return ReplayOutcome(ExitCode.SUCCESS, f"{note}\n{no_longer_fails().sentence}")
         violation = stalled.violation
     return still_fails(violation.in_words) if violation else no_longer_fails()
 

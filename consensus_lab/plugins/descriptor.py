@@ -215,7 +215,7 @@ class InBrowser:
 
 
 @dataclass(frozen=True)
-class Protocol:
+class Descriptor:
     """The contents of a file `protocol.toml`, with a field for each key.
 
     Only `name` is required, and the protocol's casts must have the same name. A *reference* is a text such as
@@ -357,7 +357,7 @@ class Protocol:
         """A reference with the whole name of its module, as in ``consensus_lab.protocols.paxos.messages:Ballot``."""
         return reference if reference.startswith(PACKAGE_PREFIX) else f"{self.package}.{reference}"
 
-    def fitting(self, words: tuple[tuple[str, str], ...]) -> Protocol:
+    def fitting(self, words: tuple[tuple[str, str], ...]) -> Descriptor:
         """This descriptor as it applies to a cast with these parameters, given as pairs such as ``("reads", "lease")``.
 
         The file may have a table such as ``[when."reads=lease"]``, whose values then replace the usual ones.
@@ -396,7 +396,7 @@ class Protocol:
         yield "inner_roles", "parameter", chain.from_iterable(self.inner_roles.values())
         yield "of_one_size", "parameter", self.of_one_size
         yield "of_one_run", "parameter", self.of_one_run
-        has_default_rules = self.rules == Protocol.rules  # the default names a parameter that a cast need not have
+        has_default_rules = self.rules == Descriptor.rules  # the default names a parameter that a cast need not have
         yield "rules", "parameter", () if has_default_rules else self.rules
         yield "edits.without", "parameter", self.edits.without
         yield "cast", "cast", [self.cast]
@@ -462,7 +462,7 @@ class Protocol:
 
 
 @cache
-def built_in() -> Mapping[str, Protocol]:
+def built_in() -> Mapping[str, Descriptor]:
     """The protocols of this package by name, in the order of the course."""
     subjects = [read(folder / FILE, package) for package, folder in subject_folders().items()]
     return {subject.name: subject for subject in _in_order(subjects)}
@@ -500,7 +500,7 @@ def is_ours(name: str) -> bool:
     return not is_taken
 
 
-def descriptors() -> list[Protocol]:
+def descriptors() -> list[Descriptor]:
     """The descriptors of the course and of installed packages, in their order.
 
     An installed one that cannot be read is left out here. Its error is reported only when a user names it.
@@ -513,12 +513,12 @@ def descriptors() -> list[Protocol]:
     return _in_order(subjects)
 
 
-def course_then_others() -> list[Protocol]:
+def course_then_others() -> list[Descriptor]:
     """All descriptors, those of the course first. A caller that takes the first match thus prefers the course."""
     return sorted(descriptors(), key=lambda subject: not is_ours(subject.name))
 
 
-def load_from_each[Loaded](load: Callable[[Protocol], Iterable[Loaded]]) -> list[Loaded]:
+def load_from_each[Loaded](load: Callable[[Descriptor], Iterable[Loaded]]) -> list[Loaded]:
     """Call `load` with each descriptor in the order of the course, and collect all that it returns.
 
     An installed package whose references are wrong is left out, so that it stops nothing of the other protocols.
@@ -533,7 +533,7 @@ def load_from_each[Loaded](load: Callable[[Protocol], Iterable[Loaded]]) -> list
     return loaded
 
 
-def first_with(has_key: Callable[[Protocol], object], what: str) -> Protocol:
+def first_with(has_key: Callable[[Descriptor], object], what: str) -> Descriptor:
     """The earliest subject of the course for which `has_key` is true. If there is none, BadInput names `what`."""
     for subject in built_in().values():
         if has_key(subject):
@@ -541,18 +541,18 @@ def first_with(has_key: Callable[[Protocol], object], what: str) -> Protocol:
     raise BadInput(f"no subject of the course offers {what}")
 
 
-def _in_order(subjects: Iterable[Protocol]) -> list[Protocol]:
+def _in_order(subjects: Iterable[Descriptor]) -> list[Descriptor]:
     return sorted(subjects, key=lambda subject: (subject.order, subject.name))
 
 
-def descriptor(name: str) -> Protocol:
+def descriptor(name: str) -> Descriptor:
     """The descriptor of the protocol of this name, or an empty one if it has none. Raises BadInput for a wrong file."""
     if is_ours(name):  # first, because it takes a while to ask the installed packages
         return built_in()[name]
     module_name = offered(PROTOCOLS).get(name, "")
     file_name = file_of(module_name) if module_name else None
     if not file_name:
-        return Protocol(name)
+        return Descriptor(name)
     module_file = Path(file_name)
     is_package = module_file.stem == "__init__"
     package = module_name if is_package else module_name.rpartition(".")[0]
@@ -568,7 +568,7 @@ def descriptor(name: str) -> Protocol:
     return replace(subject, package=module_name)
 
 
-def descriptor_of(cast: Cast) -> Protocol:
+def descriptor_of(cast: Cast) -> Descriptor:
     """The descriptor of a cast's protocol, with the values that apply to the cast's parameters.
 
     For a cast from a user's file we look beside that file, even if its protocol has the same name as one of ours.
@@ -587,7 +587,7 @@ def _is_installed(name: str) -> bool:
     return not is_ours(name) and name in offered(PROTOCOLS)
 
 
-def nearest_descriptor(cast: Cast) -> Protocol:
+def nearest_descriptor(cast: Cast) -> Descriptor:
     """Like `descriptor_of`. But if a user's file has no descriptor, use that of our protocol with the same name."""
     subject = descriptor_of(cast)
     return subject if subject.folder else descriptor(cast.protocol)
@@ -611,29 +611,29 @@ def _extends_one_of_our_roles(process_class: type) -> bool:
     return False
 
 
-def _descriptor_beside(module: Path, name: str, package: str) -> Protocol:
+def _descriptor_beside(module: Path, name: str, package: str) -> Descriptor:
     """The descriptor of the protocol `name` in the folder of this module, or an empty one if there is none."""
     file = module.with_name(FILE)
     if not file.is_file():
-        return Protocol(name)
+        return Descriptor(name)
     subject = read(file, package, file.stat().st_mtime_ns)
     # Several protocols may share a folder, so the file counts only for the one that it names.
-    return subject if subject.name == name else Protocol(name)
+    return subject if subject.name == name else Descriptor(name)
 
 
 # -- reading ----------------------------------------------------------------------------------------------------------
 
 
 @cache
-def read(file: Path, package: str = "", _modified: int = 0) -> Protocol:
+def read(file: Path, package: str = "", _modified: int = 0) -> Descriptor:
     """Read and check a descriptor. Raises BadInput with the file and the key that is wrong.
 
     `_modified` is only a part of the cache's key, so that a file is read again after it has changed.
     """
     try:
         table = without_retired_keys(dict(parsed_toml(read_text(file))))
-        subject: Protocol = _convert(Protocol, table, path="")
-        when = {words: _convert_fields(Protocol, table, f"when.{words}.") for words, table in subject.when.items()}
+        subject: Descriptor = _convert(Descriptor, table, path="")
+        when = {words: _convert_fields(Descriptor, table, f"when.{words}.") for words, table in subject.when.items()}
         typed_tables = [subject.typed, *(overrides.get("typed") for overrides in when.values())]
         for typed_table in typed_tables:
             for pattern, message in (typed_table or {}).values():
@@ -691,7 +691,7 @@ def _check_typed_form(pattern: str, message: str) -> None:
 def _convert_fields(cls: type, table: Mapping[str, Any], path: str) -> dict[str, Any]:
     """Convert each value of a TOML table to the type of the field with its name. Raises ValueError."""
     # These fields say where the file was found, so the file itself cannot set them.
-    not_keys = ("folder", "package") if cls is Protocol else ("file",)
+    not_keys = ("folder", "package") if cls is Descriptor else ("file",)
     hints = {key.name: key.type for key in fields(cls) if key.name not in not_keys}
     unknown = sorted(table.keys() - hints.keys())
     if unknown:

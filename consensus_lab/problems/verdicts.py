@@ -21,7 +21,7 @@ SEPARATORS = re.compile(r"[\s,.。、;!>→-]")
 """What a student may write between the letters of a schedule, or after them. The site's practise.js allows the same."""
 
 
-class Verdict(NamedTuple):
+class Marking(NamedTuple):
     is_correct: bool
     text: str
 
@@ -32,7 +32,7 @@ def text_of_results(problem: Problem) -> str:
     return json.dumps(results, indent=1) + "\n"
 
 
-def grade(file: Path, answer: str) -> Verdict:
+def grade(file: Path, answer: str) -> Marking:
     """Judge an answer such as "BCA" or "b, c, a", and say what a wrong one leads to. Raises BadInput."""
     right, outcomes = _read_results(file)
     in_plain_letters = unicodedata.normalize("NFKC", answer)  # A Chinese keyboard may produce wide letters.
@@ -40,10 +40,10 @@ def grade(file: Path, answer: str) -> Verdict:
     if not schedule:
         raise BadInput(tr("Write the letters of the schedule after the name of the file."))
     if schedule in right:
-        return Verdict(True, tr("{schedule} is correct.", schedule=schedule))
+        return Marking(True, tr("{schedule} is correct.", schedule=schedule))
     if_not_listed = outcomes.get("", "")
     outcome = outcomes.get(schedule, if_not_listed)
-    return Verdict(False, tr("{schedule} is not correct. {outcome}", schedule=schedule, outcome=outcome))
+    return Marking(False, tr("{schedule} is not correct. {outcome}", schedule=schedule, outcome=outcome))
 
 
 def _read_results(file: Path) -> tuple[list[str], dict[str, str]]:

@@ -21,7 +21,7 @@ from consensus_lab.site.book.printing import add_books, printer
 from consensus_lab.site.cache.backlog import Backlog, Progress
 from consensus_lab.site.cache.inputs import read_inputs
 from consensus_lab.site.cache.parts import Parts
-from consensus_lab.site.cache.store import Part
+from consensus_lab.site.cache.store import CacheKey
 from consensus_lab.site.cache.workers import ENVIRONMENT, OBJECTS_BETWEEN_COLLECTIONS
 from consensus_lab.site.edition import Edition, folder_name, languages_of, what_search_lacks
 from consensus_lab.site.fetching.fonts import add_fonts
@@ -120,7 +120,7 @@ def expand_site(contents: Contents, languages: Sequence[str], folder: Path, prog
 
     parts = Parts(read_inputs(contents))
     editions = {}
-    missing_parts: list[Part] = []
+    missing_parts: list[CacheKey] = []
     for code in languages:
         with speaking(code):
             editions[code] = Edition(contents)

@@ -21,7 +21,7 @@ from consensus_lab.plugins.catalogue import scenario_files
 from consensus_lab.scenarios.reading_once import reading_once
 from consensus_lab.site import handouts, linked_files
 from consensus_lab.site.bundles import bundles_of, joined
-from consensus_lab.site.cache.store import Made, Part, Product
+from consensus_lab.site.cache.store import CacheKey, Made, Product
 from consensus_lab.site.figures import FOLDER, STYLE, file_stem, legend_script, style_sheet
 from consensus_lab.site.home import course_outline, pages_of_lessons_in_steps, path_neighbors, with_own_lessons
 from consensus_lab.site.lectures import (
@@ -49,7 +49,7 @@ WORDS = "words.js"
 LAYOUT_OF_MARKER = {"tour": "home", "playground": "playground", "step": "steps"}
 """The markers that change the layout of their whole page. `site/theme/main.html` turns the layout into a class."""
 
-Get = Callable[[Part], Made]
+Get = Callable[[CacheKey], Made]
 """Provides a part of the site, usually from the cache."""
 
 
@@ -138,7 +138,7 @@ class Edition:
         return with_search_terms(text, page, self.language, self.contents.sources)
 
     @reading_once()
-    def parts_of(self, page: str) -> list[Part]:
+    def parts_of(self, page: str) -> list[CacheKey]:
         """Return the slow parts of a page, and the files that it loads, in the order in which a reader meets them."""
         if self._is_left_out(page):
             return []
@@ -147,7 +147,7 @@ class Edition:
         parts_of_markers = map(self._with_published, parts_of(self._source(page)))
         return list(dict.fromkeys([*parts_of_markers, *self._lesson_parts(page)]))
 
-    def _with_published(self, part: Part) -> Part:
+    def _with_published(self, part: CacheKey) -> CacheKey:
         return with_published(part, self.contents.published)
 
     def _moved_sections(self, page: str) -> str:
@@ -162,10 +162,10 @@ class Edition:
     def _is_left_out(self, page: str) -> bool:
         return bool(self.contents.only) and page not in self.contents.only
 
-    def _lecture_part(self, page: str) -> Part:
-        return Part(self.language, Product.LECTURE, (self._lectures[page],))
+    def _lecture_part(self, page: str) -> CacheKey:
+        return CacheKey(self.language, Product.LECTURE, (self._lectures[page],))
 
-    def _lesson_parts(self, page: str) -> list[Part]:
+    def _lesson_parts(self, page: str) -> list[CacheKey]:
         """Return the part with the data for "Do it here", if this is the page of a lesson that has that button."""
         lesson = self._lessons.get(page)
         if lesson is None or handouts.needs_servers(lesson):
@@ -216,11 +216,11 @@ class Edition:
 
     @cached_property
     @reading_once()
-    def parts(self) -> list[Part]:
+    def parts(self) -> list[CacheKey]:
         """The parts of all pages, each only once."""
         return list(dict.fromkeys(part for page in self.pages for part in self.parts_of(page)))
 
-    def parts_that_may_have(self, path: str) -> list[Part]:
+    def parts_that_may_have(self, path: str) -> list[CacheKey]:
         """Return the parts among whose files this path can be, without making any of them."""
         for page, name in self._lectures.items():
             if path == slides_file_of(name):

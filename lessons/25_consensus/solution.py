@@ -35,6 +35,9 @@ class Ballot(NamedTuple):
     proposer: Address
 
 
+NO_BALLOT = Ballot(0, "")
+
+
 @message
 class Prepare:
     """Asks for a promise. An acceptor also writes it to disk, as its promise."""
@@ -96,7 +99,7 @@ class Server(Process):
     servers: tuple[Address, ...]
     # These fields are restored from the disk.
     round: int = 0  # the highest round that this server has used or heard of
-    promised: Ballot = Ballot(0, "")
+    promised: Ballot = NO_BALLOT
     vote: Accept | None = None
     decision: str | None = None
     # These belong to the proposer, and are lost in a crash.

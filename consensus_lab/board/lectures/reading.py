@@ -52,7 +52,7 @@ MOST_ROWS = 8  # in a table
 MOST_CELLS = 5  # in a row
 
 
-class Stretch(NamedTuple):
+class RoundRange(NamedTuple):
     """The part of a story that a slide shows: its rounds from `first` to `last`, where None means its end.
 
     For a free board, which has no script, both are 0.
@@ -87,7 +87,7 @@ class Segment:
     line: int  # the number of the line in which it begins
     heading: str = ""
     lines: list[str] = field(default_factory=list)
-    stretches: list[Stretch] = field(default_factory=list)
+    stretches: list[RoundRange] = field(default_factory=list)
     poll: Poll | None = None
     minutes: int = 0
     notes: list[str] = field(default_factory=list)
@@ -408,14 +408,14 @@ def _new_slide(kind: str, line: int, text: str) -> Segment:
         (arguments,) = _split_fields(text, "free BOARD [NAME=VALUE, ...]")
         board, _, parameters = arguments.partition(" ")
         # A free board has no script, so it has no range of rounds.
-        stretch = Stretch(board, first=0, last=0, parameters=read_parameters(parameters))
+        stretch = RoundRange(board, first=0, last=0, parameters=read_parameters(parameters))
         return Segment(kind, line, stretches=[stretch])
     # Two kinds are left: "story" shows some rounds of one story, and "beside" shows two stories side by side.
     form = "story STORY [FIRST-LAST]" if kind == "story" else "beside STORY [FIRST-LAST] | STORY [FIRST-LAST]"
     return Segment(kind, line, stretches=_read_stretches(_split_fields(text, form)))
 
 
-def _read_stretches(texts: list[str]) -> list[Stretch]:
+def _read_stretches(texts: list[str]) -> list[RoundRange]:
     """Read texts such as ``paxos/duel 2-5``. A single number is one round, and no number is the whole story."""
     stretches = []
     for text in texts:
@@ -424,9 +424,9 @@ def _read_stretches(texts: list[str]) -> list[Stretch]:
             continue
         if match["first"]:
             last = match["last"] or match["first"]
-            stretches.append(Stretch(match["name"], int(match["first"]), int(last)))
+            stretches.append(RoundRange(match["name"], int(match["first"]), int(last)))
         else:
-            stretches.append(Stretch(match["name"]))
+            stretches.append(RoundRange(match["name"]))
     return stretches
 
 

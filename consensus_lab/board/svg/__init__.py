@@ -49,7 +49,7 @@ from consensus_lab.board.svg.footer import (
 )
 from consensus_lab.board.svg.ground import strip_of
 from consensus_lab.board.svg.news import draw_headline
-from consensus_lab.board.svg.parts import Canvas, Piece
+from consensus_lab.board.svg.parts import Canvas, Fragment
 from consensus_lab.board.svg.plans import Plan, plan_for
 from consensus_lab.board.svg.seats import staged
 from consensus_lab.board.svg.shapes import NARROW, WIDE, Size, clean, opening, style_element
@@ -150,7 +150,7 @@ def _drafts(frame: Frame, size: Size) -> Drafts:
     return drafts
 
 
-def _draft(scene: Scene, plan: Plan, strip: Piece, size: Size, *, keeps_flight: bool) -> _Draft:
+def _draft(scene: Scene, plan: Plan, strip: Fragment, size: Size, *, keeps_flight: bool) -> _Draft:
     canvas = Canvas(plan.size)
     bottom, traffic, has_headline = _draw(canvas, scene, plan, keeps_flight=keeps_flight)
     if strip.height and strip.height + LINE_GAP > plan.top:  # the story of this branch has kept no room for it
@@ -200,7 +200,7 @@ def _finished(drafts: Drafts, signs: dict[tuple[int, bool], list[Sign]], size: S
             bottom = _put_line(canvas, "alarm", alarm_of(draft.scene, size), bottom)
         key = key_of(draft.scene, size, signs[which])
         if size.is_narrow and bottom + key.height > TALLEST_ON_PHONE and not draft.scene.details:
-            key = Piece()
+            key = Fragment()
         lower_edge = max(lower_edge, ceil(bottom + (key.height + LINE_GAP if key.height else 0)))
         surroundings[which] = (canvas, key)
 
@@ -213,7 +213,7 @@ def _finished(drafts: Drafts, signs: dict[tuple[int, bool], list[Sign]], size: S
     return pictures
 
 
-def _put_line(canvas: Canvas, name: str, piece: Piece, y: float) -> float:
+def _put_line(canvas: Canvas, name: str, piece: Fragment, y: float) -> float:
     """Put a piece in the middle below `y`, and return the height at which the next one may follow."""
     if not piece.height:
         return y
@@ -242,22 +242,24 @@ def _staged(frame: Frame) -> tuple[tuple[Scene, ...], dict[type, Frame]]:
     return result
 
 
-def _strips(scenes: Sequence[Scene], size: Size) -> list[Piece]:
+def _strips(scenes: Sequence[Scene], size: Size) -> list[Fragment]:
     """The strip of phases for each scene."""
     strips = []
     for phases, rounds in groupby(scene.board.phases for scene in scenes):  # a phase lasts for several rounds
-        strip = strip_of(phases, size) if phases else Piece()
+        strip = strip_of(phases, size) if phases else Fragment()
         strips += [strip for _ in rounds]
     return strips
 
 
-def _plans(frames: dict[type, Frame], size: Size, strips: list[Piece], earlier: dict[type, Plan]) -> dict[type, Plan]:
+def _plans(
+    frames: dict[type, Frame], size: Size, strips: list[Fragment], earlier: dict[type, Plan]
+) -> dict[type, Plan]:
     """A plan for each kind of body. It begins below the strips, and keeps the seats of the `earlier` one."""
     top = max((strip.height + LINE_GAP for strip in strips if strip.height), default=0)
     return {kind: plan_for(frame, size, top, earlier.get(kind)) for kind, frame in frames.items()}
 
 
-def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Piece], story: Frame) -> dict[type, Plan]:
+def _plans_of_branch(frames: dict[type, Frame], size: Size, strips: list[Fragment], story: Frame) -> dict[type, Plan]:
     """Plans that keep the seats of the story.
 
     A branch may need room that its story did not, for example for another client. The story remembers that, because a

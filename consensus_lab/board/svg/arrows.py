@@ -11,9 +11,9 @@ from consensus_lab.board.slide import FAILURE, Arrow, Scene, tone_in
 from consensus_lab.board.svg.parts import (
     NETWORK,
     Canvas,
+    Fragment,
     Layer,
     LinePoints,
-    Piece,
     box_within,
     grown,
     meets_box,
@@ -53,7 +53,7 @@ class Line(NamedTuple):
 
 
 class Token(NamedTuple):
-    piece: Piece
+    piece: Fragment
     share: float  # its place on its line
     shift: Point = (0, 0)  # from that place to its middle, if it leans away from another line
 
@@ -248,7 +248,7 @@ class Traffic:
         tone = tone_of_arrow(arrow, self.scene)
         is_pale = arrow.fate == "lost" or arrow.is_faint
         small = token(arrow.token, tone, size, is_pale=is_pale, is_small=True)
-        attempts: list[tuple[Piece, Point]] = [(small, (0, 0))]
+        attempts: list[tuple[Fragment, Point]] = [(small, (0, 0))]
         if not arrow.is_faint:
             usual = token(arrow.token, tone, size, is_pale=is_pale)
             folded = token(arrow.token, tone, size, small.width * 0.6, is_pale=is_pale, is_small=True)
@@ -269,7 +269,7 @@ class Traffic:
 
     def _draw_message(self, line: Line, number: int, placed: Token | None) -> None:
         arrow = line.arrow
-        piece, share, (right, down) = placed or Token(Piece(), line.reach / 2)
+        piece, share, (right, down) = placed or Token(Fragment(), line.reach / 2)
         reach = share if arrow.fate == "flying" else line.reach
         svg = shaft(line.way, reach, arrow.fate, tone_of_arrow(arrow, self.scene))
         svg += _resting_token(moved(piece.svg, right - piece.width / 2, down - piece.height / 2), line.way.at(share))
@@ -285,7 +285,7 @@ class Traffic:
             data.append(("order", str(self.arrows.index(arrow))))
         self.canvas.add(key, svg, layer=layer, classes=classes, data=data)
 
-    def _wanted_place(self, line: Line, piece: Piece) -> float:
+    def _wanted_place(self, line: Line, piece: Fragment) -> float:
         """A token rests near its receiver, or near its sender if it is one of several answers.
 
         In flight it keeps farther away, so that the dots of the remaining way are seen.
@@ -302,7 +302,9 @@ class Traffic:
             is_answer = False  # The tokens of a request and of its reply keep apart.
         return share if is_answer or is_torn(arrow, self.scene) else line.reach - share
 
-    def _resting_place(self, line: Line, piece: Piece, shift: Point, own_lines: Collection[Hashable]) -> float | None:
+    def _resting_place(
+        self, line: Line, piece: Fragment, shift: Point, own_lines: Collection[Hashable]
+    ) -> float | None:
         """The place nearest to the wanted one at which a token covers nothing."""
         wanted = self._wanted_place(line, piece)
         channel = self.stage.channel
@@ -334,7 +336,7 @@ class Traffic:
 
     # -- all to all --
 
-    def _card(self, arrow: Arrow) -> Piece:
+    def _card(self, arrow: Arrow) -> Fragment:
         return token(arrow.token, tone_of_arrow(arrow, self.scene), self.canvas.size)
 
     def _fits_on_bar(self, exchange: dict[str, Arrow | None]) -> bool:
@@ -364,7 +366,7 @@ class Traffic:
             self._add_message(f"stub {name}", svg, Arrow(name, name, "", "", "arrived"))
 
 
-def _leanings(piece: Piece) -> list[tuple[Piece, Point]]:
+def _leanings(piece: Fragment) -> list[tuple[Fragment, Point]]:
     """A token with each shift that it may have. Its line always passes through it."""
     x = piece.width / 2 - 8
     y = piece.height / 2 - 3

@@ -5,7 +5,7 @@ from functools import lru_cache
 
 from consensus_lab.board.slide import Bubble, Scene
 from consensus_lab.board.svg.nodes import tone_of_node
-from consensus_lab.board.svg.parts import NETWORK, Canvas, Piece, centered, flow, row, text
+from consensus_lab.board.svg.parts import NETWORK, Canvas, Fragment, centered, flow, row, text
 from consensus_lab.board.svg.seats import guest_name
 from consensus_lab.board.svg.shapes import Box, Size, line_height, rectangle
 from consensus_lab.language.sentences import tr
@@ -42,10 +42,10 @@ def _usual_height(size: Size) -> int:
     return 2 * line_height(size.small) + 2 if size.is_narrow else line_height(size.font + 2)
 
 
-def _bubble_of(scene: Scene, size: Size) -> Piece:
+def _bubble_of(scene: Scene, size: Size) -> Fragment:
     bubble = scene.bubble
     if bubble is None:
-        return Piece()
+        return Fragment()
     tone = next((tone_of_node(card) for card in scene.cards if card.name == bubble.speaker), "ink")
     return _balloon(_introduction(scene, bubble), bubble, tone, size)
 
@@ -63,7 +63,7 @@ def _introduction(scene: Scene, bubble: Bubble) -> str:
 
 
 @lru_cache(maxsize=1 << 9)
-def _balloon(introduction: str, bubble: Bubble, tone: str, size: Size) -> Piece:
+def _balloon(introduction: str, bubble: Bubble, tone: str, size: Size) -> Fragment:
     """The speaker, the speech and the name of its message, in the largest font that keeps the usual height."""
     speech = bubble.text if bubble.is_thought else f"“{bubble.text}”"
     largest = size.font if size.is_narrow else size.font + 2
@@ -76,4 +76,4 @@ def _balloon(introduction: str, bubble: Bubble, tone: str, size: Size) -> Piece:
             break
     box = Box(0, 0, words.width + 2 * INSET, words.height + EDGES)
     style = "balloon dotted" if bubble.is_thought else "balloon"
-    return Piece(rectangle(box, f"{style} {tone}", 14) + centered(words, *box.middle), box.width, box.height)
+    return Fragment(rectangle(box, f"{style} {tone}", 14) + centered(words, *box.middle), box.width, box.height)

@@ -9,7 +9,7 @@ from math import ceil, cos, radians, sin
 from consensus_lab.board.slide import Frame, Scene
 from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.nodes import draw_node, words_of
-from consensus_lab.board.svg.parts import Canvas, Layer, Piece, centered, clamp, column, grown, text
+from consensus_lab.board.svg.parts import Canvas, Fragment, Layer, centered, clamp, column, grown, text
 from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around, path, rectangle, tip
 from consensus_lab.board.svg.symbols import PADDING, boxed, disc, words_in_box
@@ -115,17 +115,17 @@ class DiagramPlan:
         top, right, left = (self._box(diagram.stations[key]).middle for key in diagram.ring or ())
         return around(top[0], left[1], right[0] - left[0], 2 * (left[1] - top[1]))
 
-    def _title_of(self, timeline: Timeline) -> Piece:
+    def _title_of(self, timeline: Timeline) -> Fragment:
         return text(timeline.title, self.size.small, "grey", self.size.inner, align=0.5)
 
-    def _heading(self, station: Station, width: float) -> Piece:
+    def _heading(self, station: Station, width: float) -> Fragment:
         if self.has_timeline:
-            return Piece()
+            return Fragment()
         tone = "grey" if station.is_absent else "ink"
         title = text(station.title, self.size.font, tone, width - INSET, bold=True, align=0.5)
         return column([title, text(station.purpose, self.size.least, "grey", width - INSET, align=0.5)], align=0.5)
 
-    def _chip(self, chip: Chip, width: float) -> Piece:
+    def _chip(self, chip: Chip, width: float) -> Fragment:
         """An occupant of a station of this width."""
         font = self.size.least if self.size.is_narrow else self.size.small
         words = words_in_box(chip, font, self.size, width)

@@ -9,7 +9,7 @@ from consensus_lab.board.slide import FAILURE, Scene, tone_in
 from consensus_lab.board.svg.arrows import cut_line, shaft
 from consensus_lab.board.svg.news import news_of_network
 from consensus_lab.board.svg.nodes import timer_ring
-from consensus_lab.board.svg.parts import Piece, centered, column, flow, moved, row, text
+from consensus_lab.board.svg.parts import Fragment, centered, column, flow, moved, row, text
 from consensus_lab.board.svg.shapes import Box, Size, rectangle
 from consensus_lab.board.svg.symbols import boxed, disc, icon, marked
 from consensus_lab.board.svg.ways import curve
@@ -25,7 +25,7 @@ Sign = Chip | str
 """An entry of a protocol's legend, or the name of a mark that all protocols share."""
 
 
-def notes_of(scene: Scene, size: Size, *, has_bar: bool, has_headline: bool) -> Piece:
+def notes_of(scene: Scene, size: Size, *, has_bar: bool, has_headline: bool) -> Fragment:
     """The sentences that belong to a picture. The board's own note is a detail, unless it reports a failure."""
     note = scene.board.note
     notes = [note] if scene.details or note.tone == "red" else []
@@ -46,21 +46,21 @@ def notes_of(scene: Scene, size: Size, *, has_bar: bool, has_headline: bool) -> 
     return column(lines, align=0.5, gap=3)
 
 
-def stall_of(scene: Scene, size: Size, *, has_headline: bool) -> Piece:
+def stall_of(scene: Scene, size: Size, *, has_headline: bool) -> Fragment:
     """Why the run makes no progress. That stands out only if nothing else happens in the round."""
     if scene.has_news_of_nodes or scene.bubble is not None or has_headline:
         return text(scene.stuck, size.small, "grey", size.inner, align=0.5)
     return text(scene.stuck, size.small, FAILURE, size.inner, bold=True, align=0.5)
 
 
-def alarm_of(scene: Scene, size: Size) -> Piece:
+def alarm_of(scene: Scene, size: Size) -> Fragment:
     if scene.drawn_alarm and not scene.has_loud_alarm:
         return text(scene.drawn_alarm, size.small, FAILURE, size.inner, align=0.5)
     words = text(scene.drawn_alarm, size.small, "ground", size.inner - 28, bold=True, align=0.5)
     if not words.height:
-        return Piece()
+        return Fragment()
     box = Box(0, 0, words.width + 28, words.height + 14)
-    return Piece(rectangle(box, f"solid {FAILURE}", 14) + centered(words, *box.middle), box.width, box.height)
+    return Fragment(rectangle(box, f"solid {FAILURE}", 14) + centered(words, *box.middle), box.width, box.height)
 
 
 def signs_in(scene: Scene, fates: set[str], *, has_marks: bool) -> list[Sign]:
@@ -72,14 +72,14 @@ def signs_in(scene: Scene, fates: set[str], *, has_marks: bool) -> list[Sign]:
     return signs + [fate for fate in FATES_IN_KEY if fate in fates]
 
 
-def key_of(scene: Scene, size: Size, signs: Sequence[Sign]) -> Piece:
+def key_of(scene: Scene, size: Size, signs: Sequence[Sign]) -> Fragment:
     """The last lines of a picture, which say what these signs mean."""
     entries = [_in_tone_of_cells(sign, scene, size) if isinstance(sign, Chip) else sign for sign in signs]
     return _key_in(language(), tuple(entries), size)
 
 
 @lru_cache(maxsize=1 << 8)
-def _key_in(spoken: str, signs: tuple[Sign, ...], size: Size) -> Piece:
+def _key_in(spoken: str, signs: tuple[Sign, ...], size: Size) -> Fragment:
     """Most rounds have the same key as an earlier one. `spoken` only keeps the languages apart."""
     room = size.inner - SAMPLE_WIDTH - 6
     entries = [row([sample, text(words, size.least, "grey", room)], gap=6) for sample, words in map(_explained, signs)]
@@ -87,12 +87,12 @@ def _key_in(spoken: str, signs: tuple[Sign, ...], size: Size) -> Piece:
     return flow(entries, size.inner, gap=10 if is_tight else 16)
 
 
-def _explained(sign: Sign) -> tuple[Piece, str]:
+def _explained(sign: Sign) -> tuple[Fragment, str]:
     """A sample of a sign, and its meaning in a few words."""
     if isinstance(sign, Chip):
         return _box_sample(sign), sign.text
     if sign == JUST_CHANGED:
-        return Piece(rectangle(Box(0, 0, 14, 14), "mark", 4), 14, 14), tr("just changed")
+        return Fragment(rectangle(Box(0, 0, 14, 14), "mark", 4), 14, 14), tr("just changed")
     short_meanings = {"timer": tr("time left until a timeout"), **fate_words()}
     return sample_of(sign), short_meanings[sign]
 
@@ -101,7 +101,7 @@ def variant_in_words(scene: Scene) -> str:
     return f"⚠ {scene.variant}" if scene.variant and scene.warns_of_variant else scene.variant
 
 
-def notice_of(variant: str, size: Size) -> Piece:
+def notice_of(variant: str, size: Size) -> Fragment:
     return text(variant, size.least, "amber", size.inner, bold=True)
 
 
@@ -119,12 +119,12 @@ def _in_tone_of_cells(entry: Chip, scene: Scene, size: Size) -> Chip:
     return entry._replace(tone=tones[-1]) if tones else entry
 
 
-def _box_sample(chip: Chip) -> Piece:
+def _box_sample(chip: Chip) -> Fragment:
     if chip.look == "plain":
-        return Piece(disc(7, 7, 4, f"solid {chip.tone}"), 14, 14)
+        return Fragment(disc(7, 7, 4, f"solid {chip.tone}"), 14, 14)
     if chip.look in ("hollow", "solid"):  # Without its words, `boxed` would take the value red for a failure.
-        return Piece(rectangle(Box(0, 0, 18, 14), f"{chip.look} {chip.tone}", 3.5), 18, 14)
-    return boxed(chip._replace(text="", label=""), Piece(), 18, 14)
+        return Fragment(rectangle(Box(0, 0, 18, 14), f"{chip.look} {chip.tone}", 3.5), 18, 14)
+    return boxed(chip._replace(text="", label=""), Fragment(), 18, 14)
 
 
 def meanings() -> dict[str, str]:
@@ -147,7 +147,7 @@ def meanings() -> dict[str, str]:
 
 
 @cache
-def sample_of(name: str) -> Piece:
+def sample_of(name: str) -> Fragment:
     """A small example of one of the marks in `meanings`."""
     x, y = SAMPLE_WIDTH / 2, SAMPLE_HEIGHT / 2
     way = curve((1, y), (x, y), (SAMPLE_WIDTH - 6, y))
@@ -162,7 +162,7 @@ def sample_of(name: str) -> Piece:
         + disc(6, y, 4, "filled green")
         + disc(15, y, 4, "hole")
         + disc(26, y, 4, "hole"),
-        "new": moved(boxed(Chip(look="hollow", new=True), Piece(), 18, 12).svg, 6, 2),
-        "gone": moved(boxed(Chip(look="gone"), Piece(), 18, 14).svg, 6, 1),
+        "new": moved(boxed(Chip(look="hollow", new=True), Fragment(), 18, 12).svg, 6, 2),
+        "gone": moved(boxed(Chip(look="gone"), Fragment(), 18, 14).svg, 6, 1),
     }
-    return Piece(samples.get(name) or shaft(way, 1, name, "grey"), SAMPLE_WIDTH, SAMPLE_HEIGHT)
+    return Fragment(samples.get(name) or shaft(way, 1, name, "grey"), SAMPLE_WIDTH, SAMPLE_HEIGHT)

@@ -11,7 +11,7 @@ from itertools import accumulate, groupby
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import FAILURE, Frame, bars, is_at_stake, tone_in
-from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Layer, Piece, clamp, column, moved, row, text
+from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Fragment, Layer, clamp, column, moved, row, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
 from consensus_lab.board.svg.symbols import PADDING, boxed, tally_of, words_in_box
 from consensus_lab.language.sentences import tr
@@ -61,11 +61,11 @@ class Columns:
         styles.append(Style(size.small, UNLIMITED, square * 3 // 4, gap, PADDING))
         return styles + [Style(size.least, room, 0, tight_gap, 4) for room in (UNLIMITED, 110, 70)]
 
-    def words(self, chip: Chip, style: Style, room: float) -> Piece:
+    def words(self, chip: Chip, style: Style, room: float) -> Fragment:
         """The words of a cell that is `room` wide."""
         return words_in_box(chip, style.font, self.size, room + 2 * (PADDING - style.padding))
 
-    def caption(self, chip: Chip, room: float) -> Piece:
+    def caption(self, chip: Chip, room: float) -> Fragment:
         """A head or a foot. A time on an axis may use all columns up to the next time."""
         return _caption(chip, self.size.least, room * (self.axis or 1) - self.head_gap)
 
@@ -101,7 +101,7 @@ class Columns:
 
 
 @lru_cache(maxsize=1 << 10)
-def _caption(chip: Chip, font: int, room: float) -> Piece:
+def _caption(chip: Chip, font: int, room: float) -> Fragment:
     label = text(chip.label, font, "grey", room, align=0.5)
     words = text(chip.text, font, tone_in(chip), room, bold=chip.tone != "grey", align=0.5)
     return column([label, words], align=0.5)
@@ -111,10 +111,10 @@ def _foot(grid: Grid, of: Column) -> Chip:
     return of.foot._replace(text=f"{grid.feet} {of.foot.text}".strip()) if of.foot.text else of.foot
 
 
-def _brace_below(width: float) -> Piece:
+def _brace_below(width: float) -> Fragment:
     """Shows that a foot sums up its whole column, and is no label of the last cell."""
     arm = max(0, round(width / 2) - 4)
-    return Piece(path(f"M0 0v3h{arm}l4 4l4 -4h{arm}v-3", "thin grey"), 2 * arm + 8, 8)
+    return Fragment(path(f"M0 0v3h{arm}l4 4l4 -4h{arm}v-3", "thin grey"), 2 * arm + 8, 8)
 
 
 def mentions(sentence: str, words: str) -> bool:
@@ -156,8 +156,8 @@ class Table:
         # Most rounds change only cells, so a series of grids shares a header and a footer. We keep them by the id of
         # the first grid of the series.
         self._first_alike = self._series(frame.grids)
-        self._headers: dict[int, Piece] = {}
-        self._footers: dict[int, Piece] = {}
+        self._headers: dict[int, Fragment] = {}
+        self._footers: dict[int, Fragment] = {}
         boxes = () if columns.axis else columns.bars  # a time axis has no places that wait to be filled
         self._boxed = {first for first, count, chip in boxes if chip.look != "plain" and not chip.joins}
         self._rows_with_cells = {name for grid in frame.grids for name, _ in grid.cells}
@@ -200,7 +200,7 @@ class Table:
             firsts |= dict.fromkeys(ids, ids[0])
         return firsts
 
-    def _words(self, chip: Chip, first: int, end: int) -> Piece:
+    def _words(self, chip: Chip, first: int, end: int) -> Fragment:
         return self.columns.words(chip, self.style, self.edges[end] - self.edges[first] - self.style.gap)
 
     def _x(self, grid: Grid, index: int) -> float:
@@ -230,7 +230,9 @@ class Table:
             words = self._words(chip, first, end)
             if words.width > width or words.height > self.cell_height:  # most of this bar is outside the window
                 words = (
-                    text("…", self.style.font, "ground" if chip.look == "solid" else "grey") if width > 16 else Piece()
+                    text("…", self.style.font, "ground" if chip.look == "solid" else "grey")
+                    if width > 16
+                    else Fragment()
                 )
             cell = boxed(chip, words, round(width), self.cell_height)
             canvas.add(
@@ -244,21 +246,21 @@ class Table:
 
     # -- above and below the cells. These pieces begin at `lanes_left`. --
 
-    def header(self, grid: Grid) -> Piece:
+    def header(self, grid: Grid) -> Fragment:
         """The lines above the first row."""
         first = self._first_alike[id(grid)]
         if first not in self._headers:
             self._headers[first] = self._make_header(grid)
         return self._headers[first]
 
-    def _make_header(self, grid: Grid) -> Piece:
+    def _make_header(self, grid: Grid) -> Fragment:
         visible = self._visible(grid)
         heads = []
         for index, key in visible.items():
             head = self.columns.caption(grid.columns[key].head, self.widths[index])
             x = self._x(grid, index) + (0 if grid.axis else self.widths[index] / 2)
             if grid.axis and head.width:
-                head = column([head, Piece(path("M0 0v4", "tick thin grey"), 0, 4)], align=0.5)
+                head = column([head, Fragment(path("M0 0v4", "tick thin grey"), 0, 4)], align=0.5)
             heads.append((min(x - head.width / 2, self.size.width - 2 - head.width), head))
         title_room = min([self.left, *(x for x, _ in heads)]) - self.lanes_left - 8
         title = text(grid.title if visible else "", self.size.least, "grey", self.right - self.lanes_left)
@@ -273,14 +275,14 @@ class Table:
             lines.insert(0, title)
         return column([*lines, self._line(heads, at_bottom=True)], gap=2)
 
-    def footer(self, grid: Grid) -> Piece:
+    def footer(self, grid: Grid) -> Fragment:
         """What only the viewer can know stands below the last row: tallies, groups and feet."""
         first = self._first_alike[id(grid)]
         if first not in self._footers:
             self._footers[first] = self._make_footer(grid)
         return self._footers[first]
 
-    def _make_footer(self, grid: Grid) -> Piece:
+    def _make_footer(self, grid: Grid) -> Fragment:
         feet = []
         for index, key in self._visible(grid).items():
             each = grid.columns[key]
@@ -297,26 +299,26 @@ class Table:
             feet.append((self._x(grid, index) + (self.widths[index] - foot.width) / 2, foot))
         return column([self._line(feet, at_bottom=False), self._more(grid)])
 
-    def _foot(self, chip: Chip, room: float) -> Piece:
+    def _foot(self, chip: Chip, room: float) -> Fragment:
         words = words_in_box(chip, self.size.least, self.size, room)
         if chip.look == "plain" or not chip.text or words.width + 2 * PADDING > room:
             return self.columns.caption(chip, room)
         return boxed(chip, words, words.width + 2 * PADDING, words.height + 6)
 
-    def _line(self, pieces: list[tuple[float, Piece]], *, at_bottom: bool) -> Piece:
+    def _line(self, pieces: list[tuple[float, Fragment]], *, at_bottom: bool) -> Fragment:
         """Join pieces, each of which is given with the x of its left edge."""
         height = max((piece.height for _, piece in pieces), default=0)
         svg = ""
         for x, piece in pieces:
             svg += moved(piece.svg, x - self.lanes_left, height - piece.height if at_bottom else 0)
-        return Piece(svg, self.right - self.lanes_left, height)
+        return Fragment(svg, self.right - self.lanes_left, height)
 
-    def _near(self, x: float, words: Piece) -> Piece:
+    def _near(self, x: float, words: Fragment) -> Fragment:
         """A line with these words as near to `x` as the lanes allow."""
         left = clamp(x - words.width / 2, self.lanes_left, self.right - words.width)
         return self._line([(left, words)], at_bottom=True)
 
-    def _more(self, grid: Grid) -> Piece:
+    def _more(self, grid: Grid) -> Fragment:
         """Say how many columns the window leaves out on each side."""
         window = self._windows[id(grid)]
         indexes = [self.columns.index[key] for key in grid.columns]
@@ -329,18 +331,18 @@ class Table:
             return self._near(self.right, row([before, after], gap=8))
         return self._line([(self.left, before), (self.right - after.width, after)], at_bottom=True)
 
-    def _brace(self, grid: Grid) -> Piece:
+    def _brace(self, grid: Grid) -> Fragment:
         brace = grid.brace
         if brace is None:
-            return Piece()
+            return Fragment()
         visible = self._visible(grid).items()
         covered = [index for index, key in visible if _in_order(brace.first, key) and _in_order(key, brace.last)]
         if not covered:
-            return Piece()
+            return Fragment()
         left = self._x(grid, covered[0]) + 3
         right = self._x(grid, covered[-1] + 1) - 3
         words = text(brace.text, self.size.least, "grey", self.right - self.lanes_left)
-        bracket = Piece(path(f"M{left - self.lanes_left:.0f} 7v-5h{right - left:.0f}v5", "grey"), 0, 8)
+        bracket = Fragment(path(f"M{left - self.lanes_left:.0f} 7v-5h{right - left:.0f}v5", "grey"), 0, 8)
         return column([self._near((left + right) / 2, words), bracket])
 
     def _limit_x(self, grid: Grid) -> float | None:
@@ -351,10 +353,10 @@ class Table:
         index = sum(_in_order(key, grid.limit.after) for key in self.columns.keys)
         return self._x(grid, index) if window.start <= index <= window.stop else None
 
-    def _limit_words(self, grid: Grid) -> Piece:
+    def _limit_words(self, grid: Grid) -> Fragment:
         x = self._limit_x(grid)
         if x is None or grid.limit is None:
-            return Piece()
+            return Fragment()
         return self._near(x, text(grid.limit.text, self.size.least, FAILURE, self.right - self.lanes_left, bold=True))
 
     # -- across the rows --

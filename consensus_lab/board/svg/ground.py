@@ -6,7 +6,7 @@ from itertools import pairwise
 from math import sin
 
 from consensus_lab.board.slide import Scene
-from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece, centered, column, flow, text
+from consensus_lab.board.svg.parts import NETWORK, Canvas, Fragment, Layer, centered, column, flow, text
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
 from consensus_lab.board.svg.symbols import marked
 from consensus_lab.language.sentences import tr
@@ -30,10 +30,10 @@ def lane_outline(width: float, height: float, radius: float, tint: str, *, is_li
     return path(outline, "lane") + (path(outline, f"wash {tint}") if tint else "")
 
 
-def verdict_words(scene: Scene, side: int | None, size: Size, room: float) -> Piece:
+def verdict_words(scene: Scene, side: int | None, size: Size, room: float) -> Fragment:
     """Whether a side of the partition can go on, if the scene says so."""
     if side is None or side >= len(scene.verdicts):
-        return Piece()
+        return Fragment()
     verdict = scene.verdicts[side]
     return text(verdict.text, size.small, "green" if verdict.has_quorum else "amber", room, bold=True, align=1)
 
@@ -68,7 +68,7 @@ def _tear(width: int) -> str:
     return "M" + " ".join(f"{x} {y:.0f}" for x, y in corners) + "Z"
 
 
-def strip_of(phases: Phases, size: Size) -> Piece:
+def strip_of(phases: Phases, size: Size) -> Fragment:
     """The phases in a row of arrows, of which the current one is outlined. If they do not fit, it stands alone."""
     point = 6 if size.is_narrow else 12
     font = size.least if size.is_narrow else size.small
@@ -103,4 +103,4 @@ def strip_of(phases: Phases, size: Size) -> Piece:
         svg += centered(face, x + (width + point * 1.4) / 2, height / 2)
         x += width + 3
     meaning = text(phases.meaning if size.is_narrow else "", size.least, "ink", size.inner, align=0.5)
-    return column([Piece(svg, size.inner, height), meaning], align=0.5, gap=2)
+    return column([Fragment(svg, size.inner, height), meaning], align=0.5, gap=2)

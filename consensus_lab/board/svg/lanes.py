@@ -15,7 +15,7 @@ from consensus_lab.board.svg.bubble import speech_height
 from consensus_lab.board.svg.ground import TEAR, draw_sides, lane_outline, verdict_words
 from consensus_lab.board.svg.measures import GAP, Measures
 from consensus_lab.board.svg.nodes import draw_node, is_person, is_prominent, only_looks_of, tone_of_node
-from consensus_lab.board.svg.parts import NETWORK, Canvas, Layer, Piece
+from consensus_lab.board.svg.parts import NETWORK, Canvas, Fragment, Layer
 from consensus_lab.board.svg.seats import Company, Seat, Seating, is_outside, seat_name, shared_rows, side_of
 from consensus_lab.board.svg.shapes import Box, Size, line_height
 from consensus_lab.board.svg.tree import height_of, panels_of
@@ -111,7 +111,7 @@ class Lanes:
 
     # -- heights --
 
-    def _words(self, name: str, card: Card | None) -> Piece:
+    def _words(self, name: str, card: Card | None) -> Fragment:
         if card is None:
             return self.measures.row_name(name, self.measures.choice.words_room)
         return self.measures.lane_words(card, has_cells=name in self.rows)
@@ -230,7 +230,7 @@ class Lanes:
         height = speech_height(scenes, self.size._replace(width=self.size.width - left))
         return Box(left, top, self.size.width, top + height)
 
-    def _verdict(self, scene: Scene, side: int | None) -> Piece:
+    def _verdict(self, scene: Scene, side: int | None) -> Fragment:
         return verdict_words(scene, side, self.size, self.measures.right - self.measures.lanes_left)
 
     def _seat(

@@ -12,7 +12,7 @@ from consensus_lab.board.slide import Card, Frame
 from consensus_lab.board.svg.arrows import least_channel
 from consensus_lab.board.svg.grid import Columns, Style, Table
 from consensus_lab.board.svg.nodes import is_person, only_words_of, words_of
-from consensus_lab.board.svg.parts import Piece, clamp, text
+from consensus_lab.board.svg.parts import Fragment, clamp, text
 from consensus_lab.board.svg.seats import Company, is_outside
 from consensus_lab.board.svg.shapes import Size
 
@@ -167,14 +167,14 @@ class Measures:
             self._words_widths[room] = _widest(pieces) + GAP + 2
         return self._words_widths[room]
 
-    def row_name(self, name: str, room: float) -> Piece:
+    def row_name(self, name: str, room: float) -> Fragment:
         """The words in a lane that belongs to no node, such as a queue."""
         return text(name, self.size.small, "ink", room, bold=True)
 
-    def wing_words(self, card: Card) -> Piece:
+    def wing_words(self, card: Card) -> Fragment:
         return words_of(card, self.size, self.wings.room, 0.5 if self.wings.are_words_below else 1)
 
-    def lane_words(self, card: Card, *, has_cells: bool) -> Piece:
+    def lane_words(self, card: Card, *, has_cells: bool) -> Fragment:
         """The words of a node in a lane. They share lines if they stand above cells, or would make the lane higher."""
         room = (self.words_right if has_cells else self.right - GAP) - self.words_left
         words = words_of(card, self.size, room)
@@ -183,5 +183,5 @@ class Measures:
         return words
 
 
-def _widest(pieces: Iterable[Piece]) -> float:
+def _widest(pieces: Iterable[Fragment]) -> float:
     return max((piece.width for piece in pieces), default=0)

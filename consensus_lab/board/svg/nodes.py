@@ -6,7 +6,7 @@ from math import pi
 from consensus_lab.board.focus.bystanders import in_quiet_words
 from consensus_lab.board.focus.words import MOST_LINES, lines_of
 from consensus_lab.board.slide import FAILURE, Card, tone_in
-from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Piece, centered, column, row, text, wrapped
+from consensus_lab.board.svg.parts import UNLIMITED, Canvas, Fragment, centered, column, row, text, wrapped
 from consensus_lab.board.svg.seats import Seat, guest_name, is_outside
 from consensus_lab.board.svg.shapes import Size, around, path, rectangle
 from consensus_lab.board.svg.symbols import fact, icon, marked, tally_line
@@ -125,7 +125,7 @@ def _person(card: Card, radius: float) -> str:
     return path(outline, f"contender {card.standing.tone}" if is_prominent(card) else "member grey")
 
 
-def words_of(card: Card, size: Size, room: float, align: float = 0, *, is_flat: bool = False) -> Piece:
+def words_of(card: Card, size: Size, room: float, align: float = 0, *, is_flat: bool = False) -> Fragment:
     """The lines beside a node, after its name if its shape has no room for that. Flat words share lines if they can."""
     # Many cards differ only in what has no words here. And words that need no break look the same in every room.
     card = only_words_of(card)
@@ -148,7 +148,7 @@ def only_words_of(card: Card) -> Card:
 
 
 @lru_cache(maxsize=1 << 12)
-def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is_flat: bool) -> Piece:
+def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is_flat: bool) -> Fragment:
     """The language that is `spoken` only keeps the entries of the cache apart."""
     lines = lines_of(card)
     card = in_quiet_words(card)
@@ -180,9 +180,9 @@ def _words_in(spoken: str, card: Card, size: Size, room: float, align: float, is
     return _listed(pieces, room, WORD_GAP) if is_flat else column(pieces, align, gap=1)
 
 
-def _listed(pieces: list[Piece], room: float, gap: float, align: float = 0) -> Piece:
+def _listed(pieces: list[Fragment], room: float, gap: float, align: float = 0) -> Fragment:
     """Facts side by side, with a dot in each gap so that they do not read as one phrase."""
-    dot = Piece(path(f"M{gap / 2:.0f} 1h.1", "stroked grey"), gap, 2)
+    dot = Fragment(path(f"M{gap / 2:.0f} 1h.1", "stroked grey"), gap, 2)
     lines = []
     for first, *others in wrapped(pieces, room, gap):
         lines.append(row([first, *(part for other in others for part in (dot, other))]))
@@ -194,7 +194,7 @@ def _quiet(chip: Chip) -> Chip:
     return chip._replace(tone="grey") if chip.tone == "ink" and chip.look == "plain" and not chip.label else chip
 
 
-def _badge(card: Card, size: Size, room: float, align: float) -> Piece:
+def _badge(card: Card, size: Size, room: float, align: float) -> Fragment:
     """What a node is now. Without a badge that is its role in the cast, unless its name says the same."""
     badge = card.badge
     if card.has_just_stopped and badge.text:
@@ -209,7 +209,7 @@ def _badge(card: Card, size: Size, room: float, align: float) -> Piece:
     if not badge.text:
         badge = Chip(card.role, "grey")
     if badge.text.lower() == guest_name(card.name).lower():
-        return Piece()
+        return Fragment()
     is_bold = (is_prominent(card) and not card.is_bystander) or badge.tone not in ("ink", "grey")
     tone = card.standing.tone if is_prominent(card) and badge.tone == "ink" else tone_in(badge)
     words = text(badge.text, size.small, tone, room, bold=is_bold, align=align)

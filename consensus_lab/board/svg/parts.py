@@ -22,7 +22,7 @@ NETWORK = ""
 """The owner of the parts that change before any message travels, such as a partition."""
 
 
-class Piece(NamedTuple):
+class Fragment(NamedTuple):
     """Some SVG that lies between (0, 0) and (width, height)."""
 
     svg: str = ""
@@ -31,15 +31,17 @@ class Piece(NamedTuple):
 
 
 @lru_cache(maxsize=1 << 13)
-def text(words: str, font: int, tone: str, room: float = UNLIMITED, *, bold: bool = False, align: float = 0) -> Piece:
+def text(
+    words: str, font: int, tone: str, room: float = UNLIMITED, *, bold: bool = False, align: float = 0
+) -> Fragment:
     """Words in lines of at most `room` pixels. `align` is 0 for flush left, 0.5 for centered and 1 for flush right."""
     return written(block(words, font, bold, int(room), LONGEST_WORD * font), tone, align)
 
 
 @lru_cache(maxsize=1 << 12)
-def written(lines: Block, tone: str, align: float) -> Piece:
+def written(lines: Block, tone: str, align: float) -> Fragment:
     """These lines as a piece. Different rooms often lead to the same lines."""
-    return Piece(write(lines, lines.width * align, lines.height / 2, tone, align), lines.width, lines.height)
+    return Fragment(write(lines, lines.width * align, lines.height / 2, tone, align), lines.width, lines.height)
 
 
 def moved(svg: str, x: float, y: float) -> str:
@@ -51,15 +53,15 @@ def moved(svg: str, x: float, y: float) -> str:
     return f'<g transform="translate({x:.0f} {y:.0f})">{svg}</g>'
 
 
-def centered(piece: Piece, x: float, y: float) -> str:
+def centered(piece: Fragment, x: float, y: float) -> str:
     return moved(piece.svg, x - piece.width / 2, y - piece.height / 2)
 
 
-def column(pieces: Iterable[Piece], align: float = 0, gap: float = 0) -> Piece:
+def column(pieces: Iterable[Fragment], align: float = 0, gap: float = 0) -> Fragment:
     """Pieces one below the other. Empty ones take no room."""
     shown = [piece for piece in pieces if piece.height]
     if not shown:
-        return Piece()
+        return Fragment()
     if len(shown) == 1:
         return shown[0]
     width = max([piece.width for piece in shown])
@@ -68,10 +70,10 @@ def column(pieces: Iterable[Piece], align: float = 0, gap: float = 0) -> Piece:
     for piece in shown:
         svg += moved(piece.svg, (width - piece.width) * align, y)
         y += piece.height + gap
-    return Piece(svg, width, max(0, y - gap))
+    return Fragment(svg, width, max(0, y - gap))
 
 
-def row(pieces: Iterable[Piece], gap: float = 0) -> Piece:
+def row(pieces: Iterable[Fragment], gap: float = 0) -> Fragment:
     """Pieces side by side, with their middles at the same height. Empty ones take no room."""
     shown = [piece for piece in pieces if piece.width]
     if len(shown) == 1:
@@ -82,12 +84,12 @@ def row(pieces: Iterable[Piece], gap: float = 0) -> Piece:
     for piece in shown:
         svg += moved(piece.svg, x, (height - piece.height) / 2)
         x += piece.width + gap
-    return Piece(svg, max(0, x - gap), height)
+    return Fragment(svg, max(0, x - gap), height)
 
 
-def wrapped(pieces: Iterable[Piece], room: float, gap: float) -> list[list[Piece]]:
+def wrapped(pieces: Iterable[Fragment], room: float, gap: float) -> list[list[Fragment]]:
     """Divide pieces into lines of at most `room` pixels, in the way that words are."""
-    lines: list[list[Piece]] = []
+    lines: list[list[Fragment]] = []
     x = 0.0
     for piece in pieces:
         if not piece.width:
@@ -100,7 +102,7 @@ def wrapped(pieces: Iterable[Piece], room: float, gap: float) -> list[list[Piece
     return lines
 
 
-def flow(pieces: Iterable[Piece], room: float, gap: float, align: float = 0) -> Piece:
+def flow(pieces: Iterable[Fragment], room: float, gap: float, align: float = 0) -> Fragment:
     """Pieces side by side, in as many lines as they need."""
     return column([row(line, gap) for line in wrapped(pieces, room, gap)], align, gap=2)
 
@@ -141,7 +143,7 @@ def point_within(left: float, top: float, right: float, bottom: float, points: I
     return None
 
 
-class Stretch(Protocol):
+class LineSegment(Protocol):
     """A part of a line."""
 
     def bounds(self) -> Box:
@@ -154,9 +156,9 @@ class LinePoints:
     """Points along lines. A crowded picture has thousands, so a search looks only at the stretches that are near."""
 
     def __init__(self) -> None:
-        self._stretches: list[tuple[Box, Hashable, Stretch]] = []  # each with its bounds and the name of its line
+        self._stretches: list[tuple[Box, Hashable, LineSegment]] = []  # each with its bounds and the name of its line
 
-    def add(self, name: Hashable, stretches: Iterable[Stretch]) -> None:
+    def add(self, name: Hashable, stretches: Iterable[LineSegment]) -> None:
         self._stretches += [(stretch.bounds(), name, stretch) for stretch in stretches]
 
     def point_within(
@@ -220,7 +222,9 @@ class Canvas:
         # The content has a line of its own. A page stores equal lines only once, wherever their parts stand.
         self._parts.append((layer, f"<g{attributes}>\n{svg}</g>"))
 
-    def put(self, key: str, piece: Piece, left: float, top: float, owner: str | None = None, classes: str = "") -> None:
+    def put(
+        self, key: str, piece: Fragment, left: float, top: float, owner: str | None = None, classes: str = ""
+    ) -> None:
         """Add a piece as a part, and keep its room free."""
         if piece.svg:
             self.add(key, piece.svg, (left, top), owner=owner, classes=classes)

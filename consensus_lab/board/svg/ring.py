@@ -9,7 +9,7 @@ from math import cos, pi, sin
 from consensus_lab.board.focus.news import main_events
 from consensus_lab.board.slide import Card, Scene
 from consensus_lab.board.svg.nodes import draw_node, words_of
-from consensus_lab.board.svg.parts import Canvas, Layer, Piece, clamp, column, grown, meets_box, meets_point
+from consensus_lab.board.svg.parts import Canvas, Fragment, Layer, clamp, column, grown, meets_box, meets_point
 from consensus_lab.board.svg.seats import Company, Seat, Seating
 from consensus_lab.board.svg.shapes import Box, Point, Size, around
 from consensus_lab.board.svg.symbols import disc, tally_of
@@ -63,11 +63,11 @@ class Ring:
             return 0.5
         return 1 if self.centers[name][0] < self.size.width / 2 - 1 else 0
 
-    def _words(self, card: Card) -> Piece:
+    def _words(self, card: Card) -> Fragment:
         """A ring has room for large dots below the words of a tally."""
         align = self._align(card.name)
         words = words_of(card._replace(standing=card.standing._replace(tally=None)), self.size, self.room, align)
-        tally = tally_of(card.standing.tally, self.size, self.room, align) if card.standing.tally else Piece()
+        tally = tally_of(card.standing.tally, self.size, self.room, align) if card.standing.tally else Fragment()
         return column([words, tally], align, gap=2)
 
     def _box_for_words(self, name: str) -> Box:

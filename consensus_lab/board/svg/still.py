@@ -78,7 +78,7 @@ Way = tuple[Point, Point]
 """The start and the end of an arrow."""
 
 
-class Piece(NamedTuple):
+class ElementGroup(NamedTuple):
     """Elements that are drawn around the origin, and the room that they take."""
 
     svg: str
@@ -171,7 +171,7 @@ class Drawing:
         self.ends: dict[int, float] = {}  # of each arrow
         self.stubs: dict[StillEvent, float] = {}  # of the arrival of each unseen message that causes something drawn
         self.noted: dict[int, float] = {}  # the height of the event of each note
-        self.placed: list[tuple[StillEvent, Piece, Box]] = []  # the marks, which may still slide sideways
+        self.placed: list[tuple[StillEvent, ElementGroup, Box]] = []  # the marks, which may still slide sideways
         self.has_broken_links = False
         self.top = self._heads()
         self.bottom = self._steps() + 14
@@ -417,11 +417,11 @@ class Drawing:
 
     # -- the pieces of which marks and labels consist ------------------------------------------------------------------
 
-    def _piece(self, event: StillEvent, room: float) -> Piece:
+    def _piece(self, event: StillEvent, room: float) -> ElementGroup:
         if event.chips:
             return _flow([self._chip(chip, room) for chip in event.chips], room, 2)
         if not event.text:
-            return Piece("", 0, 0)
+            return ElementGroup("", 0, 0)
         if event.kind == "violation":
             return self._chip(Chip(f"✗ {event.text}", self.still.failure, "solid"), room)
         if event.kind == "decision":
@@ -431,28 +431,30 @@ class Drawing:
         if event.kind == "value":
             words = self._words(event.text, room - 6, "ink")
             frame = rectangle(around(0, 0, words.width + 6, words.height + 2), "plate grey", 8)
-            return Piece(frame + words.svg.partition("/>")[2], words.width + 6, words.height + 2)
+            return ElementGroup(frame + words.svg.partition("/>")[2], words.width + 6, words.height + 2)
         icon = ICONS.get("crash" if event.kind == "down" and event.on and not event.name else event.kind, "")
         return self._words(event.text, room, "ink", icon, bold=event.kind in ("down", "cut", "fault"))
 
-    def _words(self, text: str, room: float, tone: str, icon: str = "", bold: bool = False) -> Piece:
+    def _words(self, text: str, room: float, tone: str, icon: str = "", bold: bool = False) -> ElementGroup:
         return _words_on_patch(text, self.font, room, tone, icon, bold)
 
-    def _chip(self, chip: Chip, room: float) -> Piece:
+    def _chip(self, chip: Chip, room: float) -> ElementGroup:
         tone = "ink" if chip.tone == "red" and not chip.text.startswith("✗ ") else chip.tone
         words = block(chip.text, self.font, chip.look == "solid", int(room - 8), int(max(room, 11 * self.font)))
         box = around(0, 0, words.width + 8, words.height + 3)
-        return Piece(chip_in(box, chip._replace(tone=tone), words), box.width + 1, box.height + 1)
+        return ElementGroup(chip_in(box, chip._replace(tone=tone), words), box.width + 1, box.height + 1)
 
-    def _numbered(self, event: StillEvent, piece: Piece) -> Piece:
+    def _numbered(self, event: StillEvent, piece: ElementGroup) -> ElementGroup:
         return _flow([self._diamond(event.note), piece], 10_000, 2) if event.note else piece
 
-    def _diamond(self, number: int) -> Piece:
+    def _diamond(self, number: int) -> ElementGroup:
         """The number of a note. Any rounder shape would look like a log entry with its term."""
         digit = write(block(str(number), self.font, True), 0, 0, "ground")
-        return Piece(f'<g transform="rotate(45)">{rectangle(around(0, 0, 15, 15), "solid blue", 0)}</g>{digit}', 20, 20)
+        return ElementGroup(
+            f'<g transform="rotate(45)">{rectangle(around(0, 0, 15, 15), "solid blue", 0)}</g>{digit}', 20, 20
+        )
 
-    def _put(self, event: StillEvent, piece: Piece, box: Box) -> None:
+    def _put(self, event: StillEvent, piece: ElementGroup, box: Box) -> None:
         if piece.svg:
             self.boxes.append(box)
             self.marks.append(self._clickable(event, piece.at(*box.middle)))
@@ -527,7 +529,7 @@ class Drawing:
         """Takes the cheapest free place along the arrow. False if there is none, or more room may give a better one."""
         event, (start, end) = self.still.events[place], self.ways[place]
         reach = abs(end[0] - start[0])
-        options: list[tuple[float, Piece, Box]] = []
+        options: list[tuple[float, ElementGroup, Box]] = []
         least_cost = inf
         best, pull = (0.45, 1) if event.fate == "arrived" else (0.8, 8)  # "lost" stands near where that happens
         rooms = (max(min(reach, lanes * self.gap) - 12 - 20 * bool(event.note), 7 * self.font) for lanes in (2, 1))
@@ -674,7 +676,7 @@ class Drawing:
         )
         pieces += [self._words(text, 340, "grey", icon) for is_used, text, icon in signs if is_used]
         for chip in self.still.legend:
-            sample = Piece(rectangle(around(0, 0, 15, 15), f"{chip.look} grey", 5), 16, 16)
+            sample = ElementGroup(rectangle(around(0, 0, 15, 15), f"{chip.look} grey", 5), 16, 16)
             pieces.append(_flow([sample, self._words(chip.text, 300, "grey")], 10_000, 2))
         if self.still.clock:
             pieces.append(self._words(tr("time is not to scale"), 300, "grey"))
@@ -684,13 +686,13 @@ class Drawing:
 
 
 @lru_cache(maxsize=1 << 8)
-def _words_on_patch(text: str, font: int, room: float, tone: str, icon: str, bold: bool) -> Piece:
+def _words_on_patch(text: str, font: int, room: float, tone: str, icon: str, bold: bool) -> ElementGroup:
     """Words on a patch of the ground, which keeps lines away from them. Each attempt at a layout needs them again."""
     indent = 15 * bool(icon)
     words = block(text, font, bold, int(room - indent - 4), int(max(room, 11 * font)))
     box = around(0, 0, words.width + indent + 4, words.height)
-    sign = Piece(path(icon, tone), 0, 0).at(box.left + 2, -7) if icon else ""
-    return Piece(rectangle(box, "plain", 3) + sign + write(words, indent / 2, 0, tone), box.width, box.height)
+    sign = ElementGroup(path(icon, tone), 0, 0).at(box.left + 2, -7) if icon else ""
+    return ElementGroup(rectangle(box, "plain", 3) + sign + write(words, indent / 2, 0, tone), box.width, box.height)
 
 
 def _with_fate(message: StillEvent) -> str:
@@ -699,7 +701,7 @@ def _with_fate(message: StillEvent) -> str:
     return tr("{message} (lost)", message=message.text) if message.fate == "lost" else message.text
 
 
-def _flow(pieces: Sequence[Piece], room: float, gap: float) -> Piece:
+def _flow(pieces: Sequence[ElementGroup], room: float, gap: float) -> ElementGroup:
     """Pieces side by side, in as many lines as they need."""
     x, y, line, width, placed = 0.0, 0.0, 0.0, 0.0, []
     for piece in pieces:
@@ -707,7 +709,7 @@ def _flow(pieces: Sequence[Piece], room: float, gap: float) -> Piece:
             x, y, line = 0, y + line + 2, 0
         placed.append(piece.at(x + piece.width / 2, y + piece.height / 2))
         width, line, x = max(width, x + piece.width), max(line, piece.height), x + piece.width + gap
-    return Piece(Piece("".join(placed), 0, 0).at(-width / 2, -(y + line) / 2), width, y + line)
+    return ElementGroup(ElementGroup("".join(placed), 0, 0).at(-width / 2, -(y + line) / 2), width, y + line)
 
 
 def overlap(one: Box, other: Box) -> bool:
@@ -715,7 +717,7 @@ def overlap(one: Box, other: Box) -> bool:
     return one.left < other.right and other.left < one.right and one.top < other.bottom and other.top < one.bottom
 
 
-def _shifts_off_arrow(label: Piece, slope: float) -> list[tuple[float, float, float]]:
+def _shifts_off_arrow(label: ElementGroup, slope: float) -> list[tuple[float, float, float]]:
     """Ways to move a label off an arrow until only its corner touches: to the right, down, and the cost of each."""
     lift = label.height / 2 + 1 + slope * label.width / 2
     shifts = [(0.0, -lift, 1.0), (0.0, lift, 2.0)]

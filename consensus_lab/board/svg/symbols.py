@@ -3,7 +3,7 @@
 from functools import lru_cache
 
 from consensus_lab.board.slide import FAILURE, is_at_stake, tone_in
-from consensus_lab.board.svg.parts import UNLIMITED, Piece, centered, column, flow, moved, text
+from consensus_lab.board.svg.parts import UNLIMITED, Fragment, centered, column, flow, moved, text
 from consensus_lab.board.svg.shapes import Box, Size, around, path, rectangle
 from consensus_lab.presentation.picture import Chip, Tally
 
@@ -37,7 +37,7 @@ def disc(x: float, y: float, radius: float, classes: str) -> str:
     return rectangle(around(x, y, 2 * radius, 2 * radius), classes, radius)
 
 
-def marked(piece: Piece) -> Piece:
+def marked(piece: Fragment) -> Fragment:
     """Words that have changed in this round, as if a highlighter had gone over them."""
     if not piece.width:
         return piece
@@ -45,7 +45,7 @@ def marked(piece: Piece) -> Piece:
 
 
 @lru_cache(maxsize=1 << 12)
-def words_in_box(chip: Chip, font: int, size: Size, room: float = UNLIMITED) -> Piece:
+def words_in_box(chip: Chip, font: int, size: Size, room: float = UNLIMITED) -> Fragment:
     """The label and the text of a chip, for a box that is `room` wide."""
     tone = {"solid": "ground", "gone": "grey"}.get(chip.look, tone_in(chip))
     is_bold = chip.look != "plain" or chip.tone not in ("ink", "grey")
@@ -55,7 +55,7 @@ def words_in_box(chip: Chip, font: int, size: Size, room: float = UNLIMITED) -> 
 
 
 @lru_cache(maxsize=1 << 12)
-def boxed(chip: Chip, words: Piece, width: float, height: float) -> Piece:
+def boxed(chip: Chip, words: Fragment, width: float, height: float) -> Fragment:
     """A chip as a box of this size around its `words`. What is new in this round glows."""
     box = Box(0, 0, width, height)
     tone = tone_in(chip)
@@ -63,7 +63,7 @@ def boxed(chip: Chip, words: Piece, width: float, height: float) -> Piece:
     if chip.gauge is not None:
         track = around(width / 2, height / 2, width, 10)
         filled = track._replace(right=chip.gauge * width)
-        return Piece(rectangle(track, "slot", 5) + rectangle(filled, f"solid {tone}", 5), width, height)
+        return Fragment(rectangle(track, "slot", 5) + rectangle(filled, f"solid {tone}", 5), width, height)
     svg = ""
     if chip.new and chip.look == "plain":
         words = marked(words)
@@ -76,17 +76,17 @@ def boxed(chip: Chip, words: Piece, width: float, height: float) -> Piece:
         svg += rectangle(box, "card", radius) + rectangle(box, f"stake {tone}", radius)
     elif chip.look != "plain":
         svg += rectangle(box, f"{chip.look} {tone}", radius)
-    return Piece(svg + centered(words, width / 2, height / 2), width, height)
+    return Fragment(svg + centered(words, width / 2, height / 2), width, height)
 
 
-def tag(chip: Chip, font: int, size: Size, room: float = UNLIMITED) -> Piece:
+def tag(chip: Chip, font: int, size: Size, room: float = UNLIMITED) -> Fragment:
     """A chip in a box that is just large enough."""
     words = words_in_box(chip, font, size, room)
     return boxed(chip, words, words.width + 2 * PADDING, words.height + 4)
 
 
 @lru_cache(maxsize=1 << 10)
-def fact(chip: Chip, font: int, size: Size, room: float, align: float = 0) -> Piece:
+def fact(chip: Chip, font: int, size: Size, room: float, align: float = 0) -> Fragment:
     """A fact beside a node. Its label stands before it."""
     label = text(chip.label, font, "grey", room, align=align)
     if chip.look == "plain":
@@ -95,13 +95,13 @@ def fact(chip: Chip, font: int, size: Size, room: float, align: float = 0) -> Pi
         words = flow([label, value], room, gap=4, align=align)
         return marked(words) if chip.new else words
     line = flow([label, tag(chip._replace(label=""), font, size, room)], room, gap=6, align=align)
-    return Piece(moved(line.svg, 0, 2), line.width, line.height + 3)
+    return Fragment(moved(line.svg, 0, 2), line.width, line.height + 3)
 
 
 @lru_cache(maxsize=1 << 10)
 def token(
     chip: Chip, tone: str, size: Size, room: float = UNLIMITED, *, is_pale: bool = False, is_small: bool = False
-) -> Piece:
+) -> Fragment:
     """What travels along a line. A value looks like the box in which it will be stored, and the rest is round."""
     radius = (10 if size.is_narrow else 12) - (2 if is_small else 0)
     is_value = chip.look in ("hollow", "dashed")
@@ -117,18 +117,18 @@ def token(
         box = Box(0, 0, max(2 * radius, width), max(2 * radius, face.height + 2))
         inside = centered(face, *box.middle)
     style = "hollow" if is_outlined else "solid"
-    return Piece(rectangle(box, f"{style} {tone}", 5 if is_value else radius) + inside, box.width, box.height)
+    return Fragment(rectangle(box, f"{style} {tone}", 5 if is_value else radius) + inside, box.width, box.height)
 
 
 @lru_cache(maxsize=1 << 10)
-def tally_of(tally: Tally, size: Size, room: float, align: float = 0) -> Piece:
+def tally_of(tally: Tally, size: Size, room: float, align: float = 0) -> Fragment:
     """The words of a tally above its dots."""
     dots = _dots(tally, room, 21 if size.is_narrow else 26, size.least)
     return column([_tally_words(tally, size, room, align), dots], align, gap=2)
 
 
 @lru_cache(maxsize=1 << 10)
-def tally_line(tally: Tally, size: Size, room: float, align: float = 0, *, is_quiet: bool = False) -> Piece:
+def tally_line(tally: Tally, size: Size, room: float, align: float = 0, *, is_quiet: bool = False) -> Fragment:
     """The words of a tally, followed by its dots. Without room, the dots lose their names, and then are left out."""
     words = _tally_words(tally, size, room, align)
     if is_quiet:
@@ -141,22 +141,22 @@ def tally_line(tally: Tally, size: Size, room: float, align: float = 0, *, is_qu
     return flow([words, dots], room, PADDING, align)
 
 
-def _tally_words(tally: Tally, size: Size, room: float, align: float) -> Piece:
+def _tally_words(tally: Tally, size: Size, room: float, align: float) -> Fragment:
     return text(tally.text, size.least, "green" if tally.reached else "ink", room, bold=tally.reached, align=align)
 
 
-def _dots(tally: Tally, room: float, widest_step: int, font: int) -> Piece:
+def _dots(tally: Tally, room: float, widest_step: int, font: int) -> Fragment:
     """A dot for each member. The frame holds as many as are needed, so a reader sees a quorum without counting."""
     refusers = [member for member in tally.against if member not in tally.counted]
     count = max(len(tally.members), len(tally.counted) + len(refusers))
     if not count:
-        return Piece()
+        return Fragment()
     step = min(widest_step, (room - 3 * DOT_MARGIN) / count)
     return _row_of_dots(tally._replace(text=""), count, len(refusers), step, font)
 
 
 @lru_cache(maxsize=1 << 9)
-def _row_of_dots(tally: Tally, count: int, refusal_count: int, step: float, font: int) -> Piece:
+def _row_of_dots(tally: Tally, count: int, refusal_count: int, step: float, font: int) -> Fragment:
     """The dots at a distance of `step`, which is the same in most rooms."""
     radius = max(1, int(step / 2 - 1))
     y = DOT_MARGIN + radius
@@ -179,4 +179,4 @@ def _row_of_dots(tally: Tally, count: int, refusal_count: int, step: float, font
             svg += disc(x, y, radius, "hole") + icon("cross", FAILURE, radius * 0.9, x, y)
         else:
             svg += disc(x, y, radius, "hole")
-    return Piece(svg, x + y, 2 * y)
+    return Fragment(svg, x + y, 2 * y)

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 
 from consensus_lab.board.slide import Frame
 from consensus_lab.board.svg.grid import mentions
-from consensus_lab.board.svg.parts import Piece, centered, column, moved, row, text, wrapped
+from consensus_lab.board.svg.parts import Fragment, centered, column, moved, row, text, wrapped
 from consensus_lab.board.svg.shapes import Box, Size, path, rectangle
 from consensus_lab.board.svg.symbols import PADDING, icon, tag
 from consensus_lab.board.text import digits
@@ -18,7 +18,7 @@ MOST_BYTES = 32
 """Of a longer field, a picture shows this many bytes, and counts the rest."""
 ROW_GAP = 8
 
-Panel = list[tuple[str, Piece, float]]
+Panel = list[tuple[str, Fragment, float]]
 """The rows of a body, each with its key and its distance from the top."""
 
 
@@ -67,21 +67,21 @@ def _tree(tree: Tree, latest: Path, sentence: str, size: Size, room: float) -> P
         heading = row(first_line, gap=8)
         rest = column((row(line, gap=8) for line in further_lines), gap=2)
         # Further lines are indented, so that the branches to the children pass them.
-        entry = column([heading, Piece(moved(rest.svg, 16, 0), rest.width + 16, rest.height)], gap=2)
-        panel.append((f"item {'/'.join(where)}", Piece(moved(entry.svg, indent, 0), room, entry.height), y))
+        entry = column([heading, Fragment(moved(rest.svg, 16, 0), rest.width + 16, rest.height)], gap=2)
+        panel.append((f"item {'/'.join(where)}", Fragment(moved(entry.svg, indent, 0), room, entry.height), y))
         if where and where[:-1] in feet and feet[where[:-1]][0] < indent:
             x, top = feet[where[:-1]]
             branches += f"M{x:.0f} {top:.0f}V{y + heading.height / 2:.0f}H{indent:.0f}"
         feet[where] = (indent + 8, y + (heading.height + name.height) / 2)
         y += entry.height + ROW_GAP
     if branches:
-        panel.append(("branches", Piece(path(branches, "faint")), 0))
+        panel.append(("branches", Fragment(path(branches, "faint")), 0))
     if len(tree.items) > len(shown):
         panel.append(("more", text(tr("and {count} more", count=len(tree.items) - len(shown)), size.least, "grey"), y))
     return panel
 
 
-def _remarks(tree: Tree, where: Path, size: Size, room: float) -> list[Piece]:
+def _remarks(tree: Tree, where: Path, size: Size, room: float) -> list[Fragment]:
     """What stands beside an item: its data, its owner, and who watches it."""
     item = tree.items[where]
     remarks = [text(item.detail, size.least, "grey", room)]
@@ -92,13 +92,13 @@ def _remarks(tree: Tree, where: Path, size: Size, room: float) -> list[Piece]:
     woken = tr(", ").join(watch.node for watch in watches if watch.fires)
     if waiting:
         words = text(tr("watched by {nodes}", nodes=waiting), size.least, "blue", room - 24, bold=True)
-        remarks.append(row([Piece(icon("eye", "blue", 9, 9, 7), 18, 14), words], gap=4))
+        remarks.append(row([Fragment(icon("eye", "blue", 9, 9, 7), 18, 14), words], gap=4))
     if woken:
         remarks.append(tag(Chip(tr("notifies {nodes}", nodes=woken), "amber", "solid"), size.least, size, room))
     return remarks
 
 
-def _packet(packet: Bytes, size: Size, room: float) -> Piece:
+def _packet(packet: Bytes, size: Size, room: float) -> Fragment:
     title = text(packet.title, size.font, "ink", room, bold=True)
     fields = [_field(field, size, room) for field in packet.fields]
     lines = []
@@ -108,10 +108,10 @@ def _packet(packet: Bytes, size: Size, room: float) -> Piece:
     return column([title, *lines], gap=5)
 
 
-def _field(field: Field, size: Size, room: float) -> Piece:
+def _field(field: Field, size: Size, room: float) -> Fragment:
     """The bytes of a field in a box, with its name above and its meaning below."""
     data = text(digits(field.data, MOST_BYTES), size.least, "ink", room - 2 * PADDING)
     box = Box(0, 0, data.width + 2 * PADDING, max(data.height, size.least) + 6)
-    shaded = Piece(rectangle(box, f"tinted {field.tone}", 4) + centered(data, *box.middle), box.width, box.height)
+    shaded = Fragment(rectangle(box, f"tinted {field.tone}", 4) + centered(data, *box.middle), box.width, box.height)
     name = text(field.name, size.least, field.tone, room, bold=True)
     return column([name, shaded, text(field.value, size.least, "grey", room)], align=0.5, gap=1)

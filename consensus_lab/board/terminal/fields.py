@@ -20,7 +20,7 @@ LIMITS = (sys.maxsize, 16, 8, 4)
 """The bytes of a field that are shown: all of them, or fewer and fewer until the fields fit in the window."""
 
 
-class Piece(NamedTuple):
+class FieldSlice(NamedTuple):
     """A field, or as much of it as fits in a line."""
 
     left: int
@@ -31,9 +31,9 @@ class Piece(NamedTuple):
     tone: Tone
 
 
-def _in_lines(fields: Sequence[Field], width: int, most: int) -> list[list[Piece]]:
+def _in_lines(fields: Sequence[Field], width: int, most: int) -> list[list[FieldSlice]]:
     """A field that is wider than a line goes on in the next. Bytes beyond `most` are only counted."""
-    lines: list[list[Piece]] = []
+    lines: list[list[FieldSlice]] = []
     x = 0
     for field in fields:
         data = min(field.data.hex(" "), digits(field.data, most), key=width_of)
@@ -43,12 +43,12 @@ def _in_lines(fields: Sequence[Field], width: int, most: int) -> list[list[Piece
             if not lines or x + size > width:
                 lines.append([])
                 x = 0
-            lines[-1].append(Piece(x, size, name, some_digits, value, field.tone))
+            lines[-1].append(FieldSlice(x, size, name, some_digits, value, field.tone))
             x += size
     return lines
 
 
-def _fitted(fields: Sequence[Field], width: int, height: int) -> tuple[list[list[Piece]], int]:
+def _fitted(fields: Sequence[Field], width: int, height: int) -> tuple[list[list[FieldSlice]], int]:
     """The pieces that fit, at three lines each, and the number of fields at the end for which there is no room."""
     for most in LIMITS:
         lines = _in_lines(fields, width, most)

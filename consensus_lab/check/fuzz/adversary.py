@@ -16,7 +16,7 @@ from typing import Any
 from consensus_lab.check.fuzz.features import LONGER, Archive, Family, has_gone_back, missing_commands, shape_of
 from consensus_lab.check.fuzz.search import Ask, BaseSearch, Play, Stuck
 from consensus_lab.check.fuzz.search_state import Counts, SearchState, Situation, bytes_in
-from consensus_lab.check.fuzz.turns import Turn
+from consensus_lab.check.fuzz.turns import TimeSlice
 from consensus_lab.kernel import Address, Cast, Force
 from consensus_lab.sim.network import Link
 
@@ -75,7 +75,7 @@ class GuidedSearch(BaseSearch):
             self._consider_holding_a_link(state)
             group = self._leader_with_few(state) or self._leader_with_others(state) or self._next_group(state)
             self._strike(state, group, crash_percent, reset_percent)
-            turn = Turn(self, self.scout, state, group)
+            turn = TimeSlice(self, self.scout, state, group)
             seems_stuck = turn.play(is_whole=turn_number == turn_count and self.happens(60))
             if seems_stuck:
                 self.later(state, self._end_fairly, group)
@@ -104,7 +104,7 @@ class GuidedSearch(BaseSearch):
         down = self.others(*group)
         for link in product(down, group):
             state.reset(*link)
-        turn = Turn(self, self.scout, state, group, is_fair=True)
+        turn = TimeSlice(self, self.scout, state, group, is_fair=True)
         return None if turn.recovers() else down
 
     def let_old_messages_in(self, link: Link, has_relapsed: bool, state: SearchState) -> Stuck:
@@ -131,7 +131,7 @@ class GuidedSearch(BaseSearch):
             return None
         # The next majority has both ends of the link, and then the servers that don't lead.
         servers = sorted(self.servers, key=lambda server: (server not in link, server in state.leaders))
-        Turn(self, self.scout, state, servers[: self.majority], is_fair=True).play(is_whole=True)
+        TimeSlice(self, self.scout, state, servers[: self.majority], is_fair=True).play(is_whole=True)
         return self._walk(state)
 
     # -- the faults between two turns ----------------------------------------------------------------------------------

@@ -26,7 +26,7 @@ from functools import partial
 
 from consensus_lab.check.fuzz.fault_profile import REACTIONS
 from consensus_lab.check.fuzz.faults import links_between, separate, shuffled
-from consensus_lab.check.fuzz.nodes import Delivery, DiskSync, Event, Step, Timeout
+from consensus_lab.check.fuzz.nodes import Delivery, DiskSync, Event, StepResult, Timeout
 from consensus_lab.check.fuzz.simulation import SIDE_EFFECT, ConnectionRun, FuzzRun
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.sim import Duplicate
@@ -83,7 +83,7 @@ class Nemesis:
         """Whether a node is outside of the server's cluster, as a client or a server of another group is."""
         return node != server and node not in self._peers[server]
 
-    def on_step(self, address: Address, event: Event, step: Step) -> None:
+    def on_step(self, address: Address, event: Event, step: StepResult) -> None:
         """React to a step that a node has just taken. The run calls this after every step."""
         if "echo" in self.kinds and self.run.cast.groups:
             self._keep_echoes_for_groups(address, step.sent)
@@ -101,14 +101,14 @@ class Nemesis:
         if has_written_or_decided:
             self._try_combined_faults(address, event, step)
 
-    def _answers_in(self, step: Step) -> list[Hashable]:
+    def _answers_in(self, step: StepResult) -> list[Hashable]:
         """Return the decided values on which the outside world relies. Without a service, that is all of them."""
         service = self.run.cast.service
         return [decision.value for _, decision in step.decided if service is None or service.is_answer(decision)]
 
     # -- simple faults -------------------------------------------------------------------------------------------------
 
-    def _try_simple_faults(self, server: Address, event: Event, step: Step) -> None:
+    def _try_simple_faults(self, server: Address, event: Event, step: StepResult) -> None:
         """Give the faults in `fault_profile.AIMED` their chance to react to a server's step."""
         # If the cast has no client nodes, a server answers by deciding. It can also send a message to CLIENT.
         has_decided_an_answer = not self.run.cast.clients and self._answers_in(step)
@@ -156,7 +156,7 @@ class Nemesis:
 
     # -- combined faults -----------------------------------------------------------------------------------------------
 
-    def _try_combined_faults(self, server: Address, event: Event, step: Step) -> None:
+    def _try_combined_faults(self, server: Address, event: Event, step: StepResult) -> None:
         """Give the faults in `fault_profile.COMBINED` their chance to react to a server's step."""
         if step.decided and self.run.cast.service:
             answers = set(self._answers_in(step))

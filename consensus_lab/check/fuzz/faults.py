@@ -36,9 +36,9 @@ def _schedule_next(run: FuzzRun, kind: str, mean_gap: int, times_left: int) -> N
         run.schedule(inject_and_reschedule, times_left - 1, after=gap)
 
 
-def shuffled(addresses: Iterable[Address], run: FuzzRun) -> list[Address]:
-    """Return the addresses in a random order, which is drawn from the run's random numbers."""
-    remaining = list(addresses)
+def shuffled[T](values: Iterable[T], run: FuzzRun) -> list[T]:
+    """Return the values in a random order, which is drawn from the run's random numbers."""
+    remaining = list(values)
     result = []
     while remaining:
         index = (run.random_bits() * len(remaining)) >> 32  # `random_below`, inlined for speed

@@ -1,7 +1,8 @@
 """Computes the effect of an event on a node: its next state, and its messages, timers, records and decisions.
 
-The kernel's `Node` runs the rule, and `NodeEngine` sorts the rule's effects into a `Step`. `sim.draft` and `sim.faults`
-define what effects and faults mean, and tests/check/fuzz/test_agreement.py compares every step with a `World`.
+The kernel's `Node` runs the rule, and `NodeEngine` sorts the rule's effects into a `StepResult`. `sim.draft` and
+`sim.faults` define what effects and faults mean, and tests/check/fuzz/test_agreement.py compares every step with a
+`World`.
 
 There are three engines, which compute the same steps:
 
@@ -155,7 +156,7 @@ class NodeState(ObservedNode):
         self.node = node
         self.timers = timers  # the timers that are running
         self.unwritten = len(node.unwritten) if node else 0  # the number of records that are not durable yet
-        self.steps: dict[object, Step] = {}  # `CachedNodes` stores the steps from this state here, by their event
+        self.steps: dict[object, StepResult] = {}  # `CachedNodes` stores the steps from this state here, by their event
 
 
 class Activity(NamedTuple):
@@ -169,7 +170,7 @@ class Activity(NamedTuple):
     answers: int  # messages sent to CLIENT
 
 
-class Step(NamedTuple):
+class StepResult(NamedTuple):
     """The effect of one event: the next state of the node, and its messages, timers, records and decisions."""
 
     after: NodeState
@@ -183,7 +184,7 @@ class Step(NamedTuple):
 
 
 SortedEffects = tuple[list[Delivery], tuple[TimerSetting, ...], tuple[Timeout, ...], tuple[Item, ...], Activity | None]
-"""The fields of a `Step` that follow from a rule's effects: (sent, timers_set, timers_stopped, decided, activity).
+"""The fields of a `StepResult` that follow from the effects: (sent, timers_set, timers_stopped, decided, activity).
 It is a plain tuple for speed."""
 
 
@@ -309,7 +310,7 @@ class NodeEngine:
 
     # -- steps ---------------------------------------------------------------------------------------------------------
 
-    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> StepResult:
         """Compute what an event does to a node with this state and journal. Raises RuleRaised if a rule raises."""
         if isinstance(event, NodeCrash):
             assert before.node is not None, "a node that is down cannot crash"
@@ -318,7 +319,7 @@ class NodeEngine:
         if isinstance(event, Restart):
             return self._restart(before, event, journal)
         if isinstance(event, Delivery) and ignores(before.process, event.message):
-            return Step(after=before, sent=[])
+            return StepResult(after=before, sent=[])
 
         assert before.node is not None, "a node that is down handles nothing"
         # The copy is lazy: each list or dict is copied only when the rule reads it. Without `few=0`, a process with
@@ -354,7 +355,7 @@ class NodeEngine:
             raise RuleRaised(event.choice, failure) from error
         return immediate_effects
 
-    def _restart(self, before: NodeState, event: Restart, journal: InternedSequence) -> Step:
+    def _restart(self, before: NodeState, event: Restart, journal: InternedSequence) -> StepResult:
         """Replay the journal into a fresh process, and then run the process's rule for `Recovered`, if it has one."""
         address = before.address
         try:
@@ -373,7 +374,7 @@ class NodeEngine:
         timers: Iterable[Timeout],
         effects: Iterable[Effect],
         durable_records: Iterable[Any] = (),
-    ) -> Step:
+    ) -> StepResult:
         """Build the step that leads from the state `before` to `node`, which is None after a crash.
 
         `timers` are the timers that are running before the `effects` are applied.
@@ -391,7 +392,7 @@ class NodeEngine:
         disk_is_busy = after.unwritten > 0
         busy_disk_change = disk_is_busy - disk_was_busy  # +1 if it has become busy, -1 if it has become idle
         written = self._record_items(durable_records)
-        return Step(after, sent, timers_set, timers_stopped, busy_disk_change, written, decided, activity)
+        return StepResult(after, sent, timers_set, timers_stopped, busy_disk_change, written, decided, activity)
 
     def _item(self, value: Any, content: Any, decided_by: Address = "") -> Item:
         """Return (key, value) for a record or a decision. The key is a small integer that is cheap to compare.
@@ -547,7 +548,7 @@ class CachedNodes(NodeEngine):
             self._interned_deliveries[key] = delivery
         return delivery
 
-    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> StepResult:
         """Look the step up, or compute and cache it. Raises NotDeterministic if a rule gives two different results."""
         self._steps_taken += 1
         key = (event, journal) if isinstance(event, Restart) else event  # only a node that restarts reads its journal
@@ -628,7 +629,7 @@ class NodesInPlace(NodeEngine):
             return None, value  # no key
         return super()._item(value, content, decided_by)
 
-    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> Step:
+    def step(self, before: NodeState, event: Event, journal: InternedSequence) -> StepResult:
         """Apply an event to the state itself. Only a crash and a restart create a new state."""
         self._steps_taken += 1
         state = before
@@ -661,4 +662,4 @@ class NodesInPlace(NodeEngine):
         sent, timers_set, timers_stopped, decided, activity = sorted_effects
         written = self._record_items(durable_records) if durable_records else ()
         step_fields = (state, sent, timers_set, timers_stopped, busy_disk_change, written, decided, activity)
-        return tuple.__new__(Step, step_fields)  # a faster way to call Step(...)
+        return tuple.__new__(StepResult, step_fields)  # a faster way to call Step(...)

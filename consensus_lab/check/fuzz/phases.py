@@ -27,7 +27,7 @@ from typing import Any, NamedTuple
 from consensus_lab.check.fuzz.aimed import Nemesis
 from consensus_lab.check.fuzz.fault_profile import CALM, FAULT_SCRIPTS
 from consensus_lab.check.fuzz.faults import shuffled, start_faults
-from consensus_lab.check.fuzz.nodes import Event, Step
+from consensus_lab.check.fuzz.nodes import Event, StepResult
 from consensus_lab.check.fuzz.plots import BuiltInScripts, Directed, Director
 from consensus_lab.check.fuzz.schedules import LONG_PATIENCE, SeedPlan
 from consensus_lab.check.fuzz.simulation import SIDE_EFFECT, FuzzRun
@@ -326,7 +326,7 @@ class Phases:
             return stall(waiting, self.service)
         return self.run.monitor.unfulfilled()
 
-    def _count_messages(self, sender: Address, event: Event, step: Step) -> None:
+    def _count_messages(self, sender: Address, event: Event, step: StepResult) -> None:
         """Count the messages that a server has sent to other servers in this step."""
         servers = self.run.servers
         if sender not in servers:

@@ -22,7 +22,7 @@ from consensus_lab.check.engine.freeze import freeze_message
 from consensus_lab.check.fuzz.aimed import QUICK_RESTART, Nemesis
 from consensus_lab.check.fuzz.fault_profile import QUANTILES
 from consensus_lab.check.fuzz.faults import leaders, servers_up, shuffled, start_faults
-from consensus_lab.check.fuzz.nodes import Delivery, Event, Step, disk_sync
+from consensus_lab.check.fuzz.nodes import Delivery, Event, StepResult, disk_sync
 from consensus_lab.check.fuzz.schedules import Schedule
 from consensus_lab.check.fuzz.simulation import ConnectionRun, FuzzRun
 from consensus_lab.kernel import Address, Links
@@ -150,8 +150,8 @@ class Director:
         """Pick one of the values at random. A value that is listed several times is more likely."""
         return values[self.run.below(len(values))]
 
-    def shuffled(self, nodes: Nodes) -> list[Address]:
-        return shuffled(nodes, self.run)
+    def shuffled[T](self, values: Sequence[T]) -> list[T]:
+        return shuffled(values, self.run)
 
     def leaders(self, servers: Nodes) -> list[Address]:
         """Return those of these servers that believe that they lead."""
@@ -263,7 +263,7 @@ class BuiltInScripts(Director):
 
     # -- watching the run ----------------------------------------------------------------------------------------------
 
-    def saw(self, address: Address, event: Event, step: Step) -> None:
+    def saw(self, address: Address, event: Event, step: StepResult) -> None:
         """Count what a node has done in this step, and let its disk write if a message waits for that."""
         self.nemesis.on_step(address, event, step)
         counts = self._counts

@@ -48,7 +48,7 @@ def _never() -> bool:
     return False
 
 
-class Turn:
+class TimeSlice:
     """A group of servers runs. In a fair turn no link is slow, no message is lost, and all the group's clocks run."""
 
     def __init__(

@@ -16,7 +16,7 @@ from consensus_lab.kernel import Cast, Invariant
 from consensus_lab.kernel.cast import cast_words
 from consensus_lab.kernel.trace import read_parameters
 from consensus_lab.plugins.catalogue import NO_REQUESTS, make_cast, protocol, scenario_files
-from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptor_of
+from consensus_lab.plugins.descriptor import Descriptor, descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Scenario, load_scenario
 from consensus_lab.scenarios.script import TextScript, read_beats
 
@@ -122,7 +122,7 @@ def _planned(protocol_name: str, variant: Words, figure_words: Words) -> _Planne
     return _PlannedTrials(without_faults, few_runs, searches, many_runs)
 
 
-def _planned_cast(protocol_name: str, subject: Protocol, variant: Words, parameters: str, *, twice: bool) -> Cast:
+def _planned_cast(protocol_name: str, subject: Descriptor, variant: Words, parameters: str, *, twice: bool) -> Cast:
     """Make the cast of a planned trial, with all the invariants and goals that the descriptor adds.
 
     `parameters` is a text such as "acceptors=3". With `twice`, one node gets a second request: the cast's last request

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.handed_out import missing_for_students
 from consensus_lab.course.steps.methods import starting_method, with_method
 from consensus_lab.course.steps.pacing import READ, WRITE, family_of
@@ -31,7 +31,7 @@ from consensus_lab.user_code.time_limit import rule_limit
 
 
 def problems_of(
-    lesson: Lesson, step: Step, grader: Callable[..., Report] = grade, *, searches: bool = True
+    lesson: Lesson, step: CourseStep, grader: Callable[..., Report] = grade, *, searches: bool = True
 ) -> Iterator[str]:
     """Yield a sentence for each way in which a step would mislead a learner.
 
@@ -61,7 +61,7 @@ def problems_of_diagram(lesson: Lesson) -> Iterator[str]:
                 yield f"{key!r} is not a step with an exercise in an installed lesson, such as '06_zab/truncate'"
 
 
-def _problems_of_runs(lesson: Lesson, step: Step, *, searches: bool) -> Iterator[str]:
+def _problems_of_runs(lesson: Lesson, step: CourseStep, *, searches: bool) -> Iterator[str]:
     for file in missing_for_students(lesson, step):
         advice = "keep a step's files in the lesson's folder itself, and apart from its solutions and wrong answers"
         yield f"the step needs {file}, which students do not get; {advice}"
@@ -71,7 +71,7 @@ def _problems_of_runs(lesson: Lesson, step: Step, *, searches: bool) -> Iterator
         yield from problems_of_turn(load_turn(step.turn), searches=searches)
 
 
-def _problems_of_story(step: Step) -> Iterator[str]:
+def _problems_of_story(step: CourseStep) -> Iterator[str]:
     story = story_of(step.story)
     # A livelock lasts only as long as the story's timing does. Its random faults must not go on, however.
     timing = Conditions(latency=story.scenario.conditions.latency, disk=story.scenario.conditions.disk)
@@ -83,7 +83,9 @@ def _problems_of_story(step: Step) -> Iterator[str]:
         yield f"the story {step.story} does no harm; {advice}"
 
 
-def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Callable[..., Report]) -> Iterator[str]:
+def _problems_of_exercise(
+    lesson: Lesson, step: CourseStep, folder: Path, grader: Callable[..., Report]
+) -> Iterator[str]:
     try:
         ast.parse(step.start)
     except SyntaxError as error:
@@ -105,7 +107,7 @@ def _problems_of_exercise(lesson: Lesson, step: Step, folder: Path, grader: Call
             yield f"the solution fails in the story: {solved.error or _harm_in(solved, step)}"
 
 
-def _problems_of_starting_code(step: Step, book: Workbook, grader: Callable[..., Report]) -> Iterator[str]:
+def _problems_of_starting_code(step: CourseStep, book: Workbook, grader: Callable[..., Report]) -> Iterator[str]:
     # A blank fails its first test. A faulty rule takes all of them, because only a later one may reach a typo.
     results = grader(book, only=step.exercise, briefly=not step.start, explain=False).results
     if all(result.status == "pass" for result in results):
@@ -141,7 +143,7 @@ def _unintended_crash(results: Iterable[Result]) -> str:
     return crashes[0] if crashes else ""
 
 
-def _commanded_recipes(step: Step, file: Path) -> list[Address]:
+def _commanded_recipes(step: CourseStep, file: Path) -> list[Address]:
     """The clients that would obey the story's commands while they run the recipe in `file`, so that the two mix."""
     story = story_of(step.replayed_story)
     if not descriptor_of(story.scenario.cast).inner_roles:
@@ -155,7 +157,7 @@ def _commanded_recipes(step: Step, file: Path) -> list[Address]:
     return sorted(client for client in clients if getattr(cast.processes[client], RECIPE, None))
 
 
-def _harm_in(run: Replay, step: Step) -> str:
+def _harm_in(run: Replay, step: CourseStep) -> str:
     if run.harm:
         return run.harm
     is_stalled = not step.replay and misses_goal(run.deck.world(run.deck.last), step.goal)

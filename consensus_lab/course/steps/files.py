@@ -23,7 +23,7 @@ SIDES = ("client", "library", "server", "store")
 
 
 @dataclass(frozen=True)
-class Step:
+class CourseStep:
     """One rule, from the harm that its absence does to the learner's own version of it. Any part may be missing.
 
     The texts are Markdown in English. Show `title` through `translated`, and the others through `in_paragraphs`.
@@ -94,7 +94,7 @@ class Diagram:
 class Steps:
     """The contents of steps.toml."""
 
-    step: tuple[Step, ...] = ()
+    step: tuple[CourseStep, ...] = ()
     core: bool = False  # has no effect, but files of 0.7.0 may have it
     ending: str = ""  # is shown after the last main step, with the offer to run the learner's protocol
     diagram: Diagram | None = None  # is shown before that text
@@ -102,15 +102,15 @@ class Steps:
     release: str = RELEASE_OF_FORMAT_1  # whose version of the course's stories the steps play
 
     @property
-    def all(self) -> tuple[Step, ...]:
+    def all(self) -> tuple[CourseStep, ...]:
         return self.step
 
     @property
-    def main(self) -> tuple[Step, ...]:
+    def main(self) -> tuple[CourseStep, ...]:
         """The steps that lead to the learner's own protocol."""
         return tuple(step for step in self.step if not step.further)
 
-    def named(self, name: str) -> Step:
+    def named(self, name: str) -> CourseStep:
         """Raises BadInput if there is no such step."""
         by_name = {step.name: step for step in self.step}
         if name not in by_name:
@@ -156,7 +156,7 @@ def exercises_without_step(lesson: Lesson, steps: Steps) -> list[Exercise]:
     return [exercise for exercise in others if f"Test{exercise.name}" in words]
 
 
-def _implied_steps(lesson: Lesson, steps: Steps) -> Iterator[Step]:
+def _implied_steps(lesson: Lesson, steps: Steps) -> Iterator[CourseStep]:
     """Saved progress refers to a step's name, so that comes from the exercise's class, and not from its number."""
     taken = {step.name for step in steps.all}
     for exercise in exercises_without_step(lesson, steps):
@@ -165,10 +165,10 @@ def _implied_steps(lesson: Lesson, steps: Steps) -> Iterator[Step]:
         while name in taken:
             name += "-exercise"
         taken.add(name)
-        yield Step(name, title=exercise.question or exercise.name, exercise=exercise.name)
+        yield CourseStep(name, title=exercise.question or exercise.name, exercise=exercise.name)
 
 
-def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:
+def _mistake_in(step: CourseStep, steps: Steps, lesson: Lesson) -> str:
     """Say what is wrong with the keys of a step. Empty if nothing is."""
     if not NAME.fullmatch(step.name):
         return "a name may only have lowercase letters, digits and hyphens"
@@ -188,7 +188,7 @@ def _mistake_in(step: Step, steps: Steps, lesson: Lesson) -> str:
     return ""
 
 
-def _with_paths(step: Step, folder: Path, release: str) -> Step:
+def _with_paths(step: CourseStep, folder: Path, release: str) -> CourseStep:
     """A step names its own files relative to the lesson's folder, and built-in stories relative to its release."""
     turn = str(folder / step.turn) if step.turn.lower().endswith(".toml") else step.turn
     story = located_story(step.story, folder, release)

@@ -1,6 +1,6 @@
 """Gives the faulty rule with which a step's editor opens to a learner who works in another editor."""
 
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import editor_text, is_unwritten, starting_method, with_method
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.grading.workbook import Workbook
@@ -8,7 +8,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 
 
-def _step_with_attempt(lesson: Lesson, exercise: Exercise) -> Step | None:
+def _step_with_attempt(lesson: Lesson, exercise: Exercise) -> CourseStep | None:
     return next((step for step in steps_of(lesson).all if step.exercise == exercise.name and step.start), None)
 
 

@@ -8,7 +8,7 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.turns.files import load_story, load_turn
 from consensus_lab.course.turns.moments import moment_of
 from consensus_lab.grading.lessons import Lesson
@@ -17,7 +17,7 @@ from consensus_lab.plugins.descriptor import descriptors
 from consensus_lab.user_code.user_modules import CurrentSource, files_of
 
 
-def missing_for_students(lesson: Lesson, step: Step) -> list[Path]:
+def missing_for_students(lesson: Lesson, step: CourseStep) -> list[Path]:
     """The files of a step that are neither handed out nor part of an installed protocol. Raises BadInput."""
     handed_out = {_whole(lesson.folder / name) for name in lesson.files}
     installed = [_whole(subject.folder) for subject in descriptors() if subject.folder]
@@ -32,7 +32,7 @@ def _whole(path: Path) -> Path:
     return Path(os.path.abspath(path))
 
 
-def _needed_files(step: Step) -> Iterator[Path]:
+def _needed_files(step: CourseStep) -> Iterator[Path]:
     for story in (step.story, step.replay):
         if story:
             yield from _files_of_story(story)

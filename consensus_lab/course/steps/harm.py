@@ -21,7 +21,14 @@ from consensus_lab.board.deck import Deck, StoryNarration
 from consensus_lab.check.trials import RAISES, EditTrial, ExhaustiveTrial, TrialOutcome
 from consensus_lab.check.trials.plans import trials_for
 from consensus_lab.course.steps.files import steps_of
-from consensus_lab.course.steps.own_rules import PART, Part, casts_of, class_in_role, further_casts_of, parts_of
+from consensus_lab.course.steps.own_rules import (
+    PART,
+    RunnableExercise,
+    casts_of,
+    class_in_role,
+    further_casts_of,
+    parts_of,
+)
 from consensus_lab.course.steps.replay import Replay, replay
 from consensus_lab.course.steps.rerun import unmet_goals
 from consensus_lab.course.steps.searchable import WHOLE_RUN_JUDGES
@@ -231,14 +238,14 @@ def _play(test: Callable[[ModuleType], None], answer: ModuleType) -> None:
         title.reset(token)
 
 
-def _quick_trials(figure: Scenario, part: Part) -> Iterator[EditTrial]:
+def _quick_trials(figure: Scenario, part: RunnableExercise) -> Iterator[EditTrial]:
     """Yield the trials for a figure, but no search without a small bound, which would keep the student waiting."""
     for trial in trials_for(figure, part.exercise.rules):
         if not isinstance(trial, ExhaustiveTrial) or "states" in trial.bound:
             yield trial
 
 
-def _trials_of_node(part: Part, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
+def _trials_of_node(part: RunnableExercise, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
     """Yield the trials for the class of a node, each with its cast in which the student's rule runs."""
     casts = chain(casts_of(part.protocol), further_casts_of(part.protocol))
     usual = next((cast for cast in casts if class_in_role(cast, part.role) is part.base), None)
@@ -256,7 +263,7 @@ def _trials_of_node(part: Part, student_class: type) -> Iterator[tuple[EditTrial
                 yield trial, cast
 
 
-def _trials_of_inner_part(part: Part, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
+def _trials_of_inner_part(part: RunnableExercise, student_class: type) -> Iterator[tuple[EditTrial, Cast]]:
     """Yield the trials for an object inside a node. They have the protocol's usual load, which its invariants judge."""
     loaded = make_cast(part.protocol, getattr(protocol(part.protocol), "LOAD", ()))
     for trial in _quick_trials(without_script(loaded), part):

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from difflib import SequenceMatcher
 from functools import cached_property, lru_cache
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.grading.exercise_text import (
     DOCSTRING,
     HEADER,
@@ -278,21 +278,21 @@ def _only_asks(method: str) -> bool:
     return True
 
 
-def is_as_given(text: str, lesson: Lesson, step: Step) -> bool:
+def is_as_given(text: str, lesson: Lesson, step: CourseStep) -> bool:
     """Whether a file has nothing of the learner's for this step: only its blank, or its untouched faulty rule."""
     if not step.start:
         return is_unwritten(text, lesson, step.exercise)
     return editor_text(text, lesson, step) == starting_method(lesson, step, indent_in(text, step.exercise))
 
 
-def editor_text(text: str, lesson: Lesson, step: Step) -> str:
+def editor_text(text: str, lesson: Lesson, step: CourseStep) -> str:
     """What a step's editor opens with: the learner's own work in the file `text`, or else the step's faulty rule."""
     if not is_unwritten(text, lesson, step.exercise):
         return method_in(text, step.exercise) or ""
     return starting_method(lesson, step, indent_in(text, step.exercise))
 
 
-def starting_method(lesson: Lesson, step: Step, indent: str = INDENT) -> str:
+def starting_method(lesson: Lesson, step: CourseStep, indent: str = INDENT) -> str:
     """The step's faulty rule, or else its blank, for a file that is indented with `indent`."""
     if step.start:
         return reindented(tidy(step.start), INDENT, indent)

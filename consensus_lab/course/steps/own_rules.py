@@ -22,7 +22,7 @@ from consensus_lab.kernel.cast import cast_words, quoted
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.plugins.catalogue import RECIPE, make_cast, part_of, roles
-from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptors
+from consensus_lab.plugins.descriptor import Descriptor, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.scenario import Scenario
 from consensus_lab.user_code.user_modules import is_recipe
@@ -48,7 +48,7 @@ PART = "part"
 """The parameter of a cast for a class that replaces an object inside a node, such as a server's table of watches."""
 
 
-class Part(NamedTuple):
+class RunnableExercise(NamedTuple):
     """An exercise whose class can run in a protocol, and the place of that class there."""
 
     exercise: Exercise
@@ -61,7 +61,7 @@ class OwnBoard(NamedTuple):
     """A free board that runs some of a lesson's exercises."""
 
     offer: str  # such as "Run my Raft"
-    parts: tuple[Part, ...] = ()  # A project has none, because all its stages judge one file.
+    parts: tuple[RunnableExercise, ...] = ()  # A project has none, because all its stages judge one file.
     cast: Cast | None = None  # the cast with the library's classes; None for a project
 
     @property
@@ -74,7 +74,7 @@ class OwnBoard(NamedTuple):
 
 
 @cache
-def parts_of(lesson: Lesson) -> tuple[Part, ...]:
+def parts_of(lesson: Lesson) -> tuple[RunnableExercise, ...]:
     """The exercises of a lesson whose classes can run in a protocol. No code of the student's is loaded for this."""
     if lesson.is_project:
         return ()
@@ -83,7 +83,7 @@ def parts_of(lesson: Lesson) -> tuple[Part, ...]:
     for exercise in lesson.exercises:
         base = getattr(shipped, exercise.name).__mro__[1]
         with suppress(BadInput):  # No protocol takes this class.
-            parts.append(Part(exercise, base, *_place_of(base)))
+            parts.append(RunnableExercise(exercise, base, *_place_of(base)))
     return tuple(parts)
 
 
@@ -126,7 +126,7 @@ def further_casts_of(protocol: str) -> Iterator[Cast]:
         yield free_board(f"{protocol}:{key}").cast
 
 
-def _parts_that_fit(parts: Sequence[Part], cast: Cast) -> list[Part]:
+def _parts_that_fit(parts: Sequence[RunnableExercise], cast: Cast) -> list[RunnableExercise]:
     """The parts whose rules this cast would run. A variant that replaces such a rule must keep its own."""
     fitting = []
     for part in parts:
@@ -166,7 +166,7 @@ def board_for(lesson: Lesson, exercise: Exercise | None) -> OwnBoard | None:
 
 
 @cache
-def _casts_with_parts(lesson: Lesson) -> list[tuple[Cast, list[Part]]]:
+def _casts_with_parts(lesson: Lesson) -> list[tuple[Cast, list[RunnableExercise]]]:
     """The cast of each board, with the parts that run on it."""
     parts = parts_of(lesson)
     plans = []
@@ -182,7 +182,7 @@ def _casts_with_parts(lesson: Lesson) -> list[tuple[Cast, list[Part]]]:
     return [(cast, fitting) for cast, fitting in plans if fitting]
 
 
-def _best_cast(parts: Sequence[Part]) -> tuple[Cast, list[Part]]:
+def _best_cast(parts: Sequence[RunnableExercise]) -> tuple[Cast, list[RunnableExercise]]:
     """The free board for these classes of nodes, and those that run on it. A variant must run more of them."""
     protocol = parts[0].protocol
     best, *others = casts_of(protocol)
@@ -197,7 +197,7 @@ def _best_cast(parts: Sequence[Part]) -> tuple[Cast, list[Part]]:
     return best, best_parts
 
 
-def _cast_of_recipe(part: Part) -> Cast:
+def _cast_of_recipe(part: RunnableExercise) -> Cast:
     """The protocol's own board for the library's recipe, which has a suitable number of clients, or a plain one."""
     for cast in further_casts_of(part.protocol):
         if cast.parameters.get(RECIPE) is part.base:
@@ -209,7 +209,7 @@ def offer_of_name(name: str) -> str:
     return tr("Run my {protocol}", protocol=name)
 
 
-def _offer_of_protocol(subject: Protocol) -> str:
+def _offer_of_protocol(subject: Descriptor) -> str:
     if subject.own_system is not None:  # "Run my ..." is the name of its real servers.
         return tr("Simulate my {protocol}", protocol=subject.own_system.name)
     title = subject.title or subject.name
@@ -265,7 +265,7 @@ def own_board(book: Workbook, exercise: Exercise | None = None, *, may_be_unwrit
     return Scenario(title, board.cast, board.script, name=board.name)
 
 
-def _written(book: Workbook, parts: Sequence[Part]) -> list[Part]:
+def _written(book: Workbook, parts: Sequence[RunnableExercise]) -> list[RunnableExercise]:
     code = ExerciseCode(book.lesson, book.text)
     return [part for part in parts if code.written_rules(part.exercise.name)]
 
@@ -284,7 +284,7 @@ def _with_written_parts(book: Workbook, plan: OwnBoard) -> OwnBoard:
     return plan._replace(cast=cast, parts=tuple(fitting))
 
 
-def _joined_classes(book: Workbook, cast: Cast, parts: Sequence[Part]) -> list[tuple[str, str]]:
+def _joined_classes(book: Workbook, cast: Cast, parts: Sequence[RunnableExercise]) -> list[tuple[str, str]]:
     """Write the file with one class for each role. Return the parameters that put these classes into the cast."""
     file = (book.traces / FILE).absolute()
     exercise = book.exercise.absolute()

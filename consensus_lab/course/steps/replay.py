@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from consensus_lab.board.deck import Deck, StoryNarration, story_narration_of
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.rerun import Rerun, first_violation, rerun, unmet_goals
 from consensus_lab.course.turns.files import load_story
 from consensus_lab.course.turns.roles import RunsInnerCode, role_of_class
@@ -67,7 +67,7 @@ def story_of(name: str) -> Performance:
     return story
 
 
-def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
+def replay(lesson: Lesson, step: CourseStep, file: Path) -> Replay | None:
     """Run the step's story on the exercise's class in `file`, which is a learner's exercise.py or a solution.py.
 
     Returns None if the step has no story to run. Raises Unrepeatable, or BadInput if the file cannot be loaded. This
@@ -113,7 +113,7 @@ def replay(lesson: Lesson, step: Step, file: Path) -> Replay | None:
     return Replay(deck, first, harm, error, is_stuck)
 
 
-def _remedy_for(lesson: Lesson, step: Step, file: Path) -> str:
+def _remedy_for(lesson: Lesson, step: CourseStep, file: Path) -> str:
     """A skipped constructor or a hidden helper raises an error that would only mislead, so its remedy is shown."""
     rules = [rule for exercise in lesson.exercises if exercise.name == step.exercise for rule in exercise.rules]
     if not rules:
@@ -159,12 +159,12 @@ def _narration_of(run: Rerun, story: Performance, shared: int, title: str) -> St
     return narration._replace(folds=folds)
 
 
-def _is_about_a_stall(step: Step, story: Performance) -> bool:
+def _is_about_a_stall(step: CourseStep, story: Performance) -> bool:
     """Whether the harm in this story is that the step's goal is never reached."""
     return bool(step.goal) and not (step.replay or step.harmless or story.violations)
 
 
-def _closing_lines(step: Step, story: Performance, end: World, *, is_stuck: bool) -> list[str]:
+def _closing_lines(step: CourseStep, story: Performance, end: World, *, is_stuck: bool) -> list[str]:
     """Say how a run without a violation compares with the story's harm. These lines are only about this one run."""
     unfinished = unmet_goals(end) if descriptor_of(end.cast).inner_roles else ()
     if _is_about_a_stall(step, story) and not is_stuck:
@@ -212,7 +212,7 @@ def _without_last_losses(run: Rerun) -> Rerun:
     return replace(run, steps=steps)
 
 
-def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:
+def _story_beside(file: Path, lesson: Lesson, step: CourseStep) -> str:
     """The story to run on the class in `file`. If the lesson brings the story with it, this is the student's copy.
 
     The student's file imports the copies of the lesson's modules that stand beside it. The story must use the same
@@ -223,7 +223,7 @@ def _story_beside(file: Path, lesson: Lesson, step: Step) -> str:
     return str(copy) if story.parent == lesson.folder and copy.is_file() else step.replayed_story
 
 
-def cast_with(step: Step, cast: Cast, file: Path) -> Cast:
+def cast_with(step: CourseStep, cast: Cast, file: Path) -> Cast:
     """The story's cast, in which the class from `file` plays its role. It checks the story's invariants."""
     reference = f"{quoted(str(file.absolute()))}:{step.exercise}"
     role = role_of_class(cast, load_class(reference))

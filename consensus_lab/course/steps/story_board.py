@@ -6,7 +6,7 @@ The board has the nodes of the story that the lesson's last main step replays.
 from dataclasses import replace
 
 from consensus_lab.course.steps.exercise_code import ExerciseCode
-from consensus_lab.course.steps.files import Step, Steps
+from consensus_lab.course.steps.files import CourseStep, Steps
 from consensus_lab.course.steps.replay import replay
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.language.sentences import tr
@@ -14,7 +14,7 @@ from consensus_lab.scenarios.free.boards import without_script
 from consensus_lab.scenarios.scenario import Scenario
 
 
-def written_step(book: Workbook, steps: Steps) -> Step | None:
+def written_step(book: Workbook, steps: Steps) -> CourseStep | None:
     """The last main step that has both a story and a rule of the learner's."""
     code = ExerciseCode(book.lesson, book.text)
     for step in reversed(steps.main):
@@ -23,7 +23,7 @@ def written_step(book: Workbook, steps: Steps) -> Step | None:
     return None
 
 
-def board_of_story(book: Workbook, step: Step) -> Scenario:
+def board_of_story(book: Workbook, step: CourseStep) -> Scenario:
     """The nodes of a step's story without its script, and with the learner's class. Raises BadInput."""
     run = replay(book.lesson, step, book.exercise)
     assert run is not None

@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
-from consensus_lab.course.steps.files import Arrow, Diagram, Step, steps_of
+from consensus_lab.course.steps.files import Arrow, CourseStep, Diagram, steps_of
 from consensus_lab.grading.lessons import STEPS, UNITS, Exercise, Lesson, course, lessons
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import translated
@@ -23,7 +23,7 @@ class LessonStep(NamedTuple):
     """A step, and the lesson in whose exercise.py the learner's answer is saved."""
 
     lesson: Lesson
-    step: Step
+    step: CourseStep
 
     @property
     def key(self) -> str:
@@ -87,7 +87,7 @@ class Unit:
         """The steps before the ending."""
         return tuple(each for each in self.all if not each.step.further)
 
-    def label_of(self, step: Step) -> str:
+    def label_of(self, step: CourseStep) -> str:
         """Where a step's code runs, for its heading. A listed unit is about either the clients or the server."""
         is_obvious = self.file is not None and step.side in ("client", "server")
         return "" if is_obvious else step.side_in_words

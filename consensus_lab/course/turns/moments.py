@@ -12,7 +12,7 @@ from consensus_lab.kernel.cast import PACKAGE_PREFIX, quoted
 from consensus_lab.kernel.trace import BadText, read_parameters
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.plugins.catalogue import recast
-from consensus_lab.plugins.descriptor import Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.scenarios.script import claiming
 from consensus_lab.scenarios.script_runner import switched_on
@@ -91,7 +91,7 @@ class Moment:
         return all(getattr(process, field.name) == getattr(other, field.name) for field in fields(process))
 
 
-def _class_reference(rule: str, folder: Path, subject: Protocol) -> str:
+def _class_reference(rule: str, folder: Path, subject: Descriptor) -> str:
     """Complete the key `rule` of a move in this folder, so that a cast can load its class. Raises BadInput."""
     module, _, name = rule.rpartition(":")
     if module.endswith(".py") or module.startswith(PACKAGE_PREFIX):

@@ -19,7 +19,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.work.ancestry import Fingerprint, ancestor_with, fingerprint, with_ancestors
 from consensus_lab.course.work.moving_answers import Texts, code_of, is_tested_alike, with_answer_of
 from consensus_lab.course.work.packs import ANSWERS
@@ -57,7 +57,7 @@ BLOCKED = (
 )
 
 
-class Verdict(NamedTuple):
+class StoredResult(NamedTuple):
     passed: bool
     points: float | None = None  # None if it is not known, as when a step has stopped at the first failure
 
@@ -67,7 +67,9 @@ class Copy:
     """One side of a merge."""
 
     files: Texts
-    verdicts: Mapping[str, Verdict] = field(default_factory=dict)  # by exercise, and only those on the present text
+    verdicts: Mapping[str, StoredResult] = field(
+        default_factory=dict
+    )  # by exercise, and only those on the present text
     once_passed: frozenset[str] = frozenset()  # the exercises that have passed, perhaps before an edit
     last_failed: frozenset[str] = frozenset()  # those that failed when they were last tested, likewise
     ancestors: Sequence[Fingerprint] = ()
@@ -85,7 +87,7 @@ class Copy:
         for name, verdict in book.verdicts.items():
             # The earliest releases did not store which text had passed.
             if verdict == "failed" or (verdict == "passed" and name in progress.get("versions", {})):
-                verdicts[name] = Verdict(verdict == "passed", progress.get("points", {}).get(name))
+                verdicts[name] = StoredResult(verdict == "passed", progress.get("points", {}).get(name))
         files = {name: read_text(file) for name, file in paths.items()}
         tested = frozenset([*progress.get("failed", ()), *progress.get("points", ())])
         return cls(files, verdicts, book.once_passed, tested - book.once_passed, progress.get("ancestors", []))
@@ -146,14 +148,14 @@ class Merged(NamedTuple):
         return whole, combined
 
 
-def merged(lesson: Lesson, steps: Sequence[Step], ours: Copy, theirs: Copy) -> Merged:
+def merged(lesson: Lesson, steps: Sequence[CourseStep], ours: Copy, theirs: Copy) -> Merged:
     result = _chosen(lesson, steps, ours, theirs)
     if result.stayed or result.blocked or not has_work(theirs.files[ANSWERS], lesson, steps):
         return result._replace(ancestors=ours.ancestors)  # It lacks some of their work, so it does not continue that.
     return result._replace(ancestors=with_ancestors(ours.ancestors, *theirs.ancestors, fingerprint(theirs.files)))
 
 
-def _chosen(lesson: Lesson, steps: Sequence[Step], ours: Copy, theirs: Copy) -> Merged:
+def _chosen(lesson: Lesson, steps: Sequence[CourseStep], ours: Copy, theirs: Copy) -> Merged:
     our_text = ours.files[ANSWERS]
     their_text = theirs.files[ANSWERS]
     their_files = {**ours.files, **theirs.files}
@@ -214,7 +216,7 @@ def _continued_project(ours: Copy, theirs: Copy) -> Texts:
     return files
 
 
-def _is_better(theirs: Verdict | None, ours: Verdict | None) -> bool:
+def _is_better(theirs: StoredResult | None, ours: StoredResult | None) -> bool:
     if theirs is None or (ours is not None and ours.passed):
         return False
     if theirs.passed:

@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import replace
 
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import is_as_given, is_unwritten, method_in
 from consensus_lab.grading.exercise_text import class_block
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson
@@ -50,14 +50,14 @@ def opened_for_work(book: Workbook) -> Workbook:
     return book
 
 
-def steps_or_none(lesson: Lesson) -> Sequence[Step]:
+def steps_or_none(lesson: Lesson) -> Sequence[CourseStep]:
     try:
         return steps_of(lesson).all
     except BadInput:
         return ()  # Whoever opens the steps reports their mistake.
 
 
-def has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
+def has_work(text: str, lesson: Lesson, steps: Sequence[CourseStep]) -> bool:
     if not lesson.lacks_original and any(text.strip() == blank.strip() for blank in lesson.blanks):
         return False
     # An answer may also stand under another name, or come from a module beside the file.
@@ -65,7 +65,7 @@ def has_work(text: str, lesson: Lesson, steps: Sequence[Step]) -> bool:
     return lesson.is_project or has_no_class or bool(answered(text, lesson, steps))
 
 
-def answered(text: str, lesson: Lesson, steps: Sequence[Step]) -> list[str]:
+def answered(text: str, lesson: Lesson, steps: Sequence[CourseStep]) -> list[str]:
     """The exercises that have something other than their blank, or the faulty rule with which their step begins."""
     blanks = () if lesson.lacks_original else lesson.blanks  # Without an original, the template may have answers.
     names = []

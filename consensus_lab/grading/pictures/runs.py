@@ -18,7 +18,7 @@ LEAST_STEPS = 6
 MOST_ROWS = 8
 
 
-class Stretch(NamedTuple):
+class PanelContent(NamedTuple):
     """What one panel is to show of a run. Its rows may still be abridged."""
 
     state: State
@@ -39,14 +39,14 @@ def picture_of_run(finding: Finding, opening_step: int, promise: str) -> Compari
     # The requirement is a sentence and no state, because many runs would meet it.
     requirement = Action("does", _requirement_of(finding) or promise, is_marked=True)
     return compared_stretch(
-        before=Stretch(state_of(start), background),
-        yours=Stretch(state_of(end), without_middle([*happenings, point_of_failure()])),
-        required=Stretch({}, [requirement]),
+        before=PanelContent(state_of(start), background),
+        yours=PanelContent(state_of(end), without_middle([*happenings, point_of_failure()])),
+        required=PanelContent({}, [requirement]),
         headline=finding.headline,
     )
 
 
-def compared_stretch(before: Stretch, yours: Stretch, required: Stretch, headline: str) -> Comparison:
+def compared_stretch(before: PanelContent, yours: PanelContent, required: PanelContent, headline: str) -> Comparison:
     """Make the picture of a stretch of a whole run. If there are too many rows, those that matter least are dropped."""
     labels = list({**before.state, **yours.state, **required.state})
 

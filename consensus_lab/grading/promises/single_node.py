@@ -60,7 +60,7 @@ class Output(NamedTuple):
 
 
 @dataclass
-class Turn:
+class Reaction:
     """What a node did in one step."""
 
     left: list[Output] = field(default_factory=list)  # the messages and decisions that have left the node
@@ -140,7 +140,7 @@ def _broadcast_key(effect: Effect) -> tuple[type, object]:
     return type(effect), id(effect)
 
 
-def _extra_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
+def _extra_in_words(turn: Reaction, demands: Sequence[due.Demand]) -> str:
     """If a step does all that is demanded, and something more, name the first extra deed. Otherwise return ""."""
     deeds = deeds_of(turn.effects)
     extras = extras_among(deeds, demands)
@@ -162,7 +162,7 @@ def _extra_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
     return tr("Your node should not also have decided {value}.", value=value)
 
 
-def _mistake_in_words(turn: Turn, demands: Sequence[due.Demand]) -> str:
+def _mistake_in_words(turn: Reaction, demands: Sequence[due.Demand]) -> str:
     """Say in one sentence which demand a step has not met. Empty if the demands name no deed that is at fault."""
     deeds = deeds_of(turn.effects)
     extra_deeds = [extra.deed for extra in extras_among(deeds, demands)]
@@ -318,7 +318,7 @@ class SingleNode:
         self.process: Any = self._cast.fresh(me)
         self.timers: dict[Any, float] = {}  # the running timers, each with the upper end of its range in seconds
         self.to_itself: list[Any] = []  # the messages that the node has sent to itself, and not received yet
-        self.turn = Turn()  # what the node did in its last step
+        self.turn = Reaction()  # what the node did in its last step
 
         self.journal: list[Any] = []  # the records that the node has written, including those not yet on disk
         self._has_slow_disk = slow
@@ -341,7 +341,7 @@ class SingleNode:
 
     # -- what happens to the node --------------------------------------------------------------------------------------
 
-    def hears(self, sender: Address, message: Any) -> Turn:
+    def hears(self, sender: Address, message: Any) -> Reaction:
         """Deliver a message to the node, and return what it does. A message from itself must be in `to_itself`.
 
         The delivery is also added to the script with which a failing case is replayed in the full simulator.
@@ -366,7 +366,7 @@ class SingleNode:
         for message in list(self.to_itself):
             self.hears(self.me, message)
 
-    def fires(self, timer: Any, why: str = "") -> Turn:
+    def fires(self, timer: Any, why: str = "") -> Reaction:
         """Fire a timer. If it is not running, the case fails, and `why` says why it should be."""
         if timer not in self.timers:
             # `runs` requires that the timer is running, and so fails the case with an explanation.
@@ -379,7 +379,7 @@ class SingleNode:
             trial.step("the timer {timer} fires", timer=Short(timer))
         return self._take_step(self.me, timer, is_timer=True)
 
-    def restarts(self) -> Turn:
+    def restarts(self) -> Reaction:
         """Crash and recover. The disk keeps every record that was forced."""
         self._sync()
         del self.journal[self._synced_length :]
@@ -557,7 +557,7 @@ class SingleNode:
 
     # -- one step ------------------------------------------------------------------------------------------------------
 
-    def _take_step(self, sender: Address, message: Any, *, is_timer: bool = False) -> Turn:
+    def _take_step(self, sender: Address, message: Any, *, is_timer: bool = False) -> Reaction:
         """Let the process handle a message or a timer, and carry out the effects that it asks for."""
         ctx = Context(self.me, sender)
         self.has_fired = is_timer
@@ -565,7 +565,7 @@ class SingleNode:
             self._trial.on_step(self, message, ctx)
         else:
             self.process.receive(message, ctx)
-        self.turn = Turn(effects=ctx.effects)
+        self.turn = Reaction(effects=ctx.effects)
         for effect in ctx.effects:
             self._perform(effect)
         for output in self.turn.left:

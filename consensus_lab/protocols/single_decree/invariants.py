@@ -31,7 +31,10 @@ def agreement(view: View) -> str | None:
         second = render(other_value)
         if node == other:
             return f"Reversed decision: {node} has decided {first}, and then {second}"
-        return f"Disagreement: {node} has decided {first}, and {other} has decided {second}"
+        return (
+            f"Disagreement: {node} has decided {first}, "
+            f"and {other} has decided {second}"
+        )
     return None
 
 
@@ -43,7 +46,10 @@ def validity(view: View) -> str | None:
     for node, value in view.decisions:
         if value not in proposed:
             values = ", ".join(proposed)
-            return f"{node} has decided {render(value)}, which is not among the values of this run ({values})"
+            return (
+                f"{node} has decided {render(value)}, "
+                f"which is not among the values of this run ({values})"
+            )
     return None
 
 

@@ -12,7 +12,7 @@ from consensus_lab.kernel import Address, Cast, Cost
 from consensus_lab.kernel.cast import protocol_reference
 from consensus_lab.language.typed_text import key_of
 from consensus_lab.plugins.catalogue import all_protocols, protocol, protocols
-from consensus_lab.plugins.descriptor import Protocol, descriptor_of, load_from_each
+from consensus_lab.plugins.descriptor import Descriptor, descriptor_of, load_from_each
 from consensus_lab.scenarios.costs import afresh, settled
 from consensus_lab.scenarios.replay import beginning, is_trace
 from consensus_lab.scenarios.script_header import header_of
@@ -75,7 +75,7 @@ def players() -> list[Player]:
     return load_from_each(_players_of)
 
 
-def _players_of(subject: Protocol) -> list[Player]:
+def _players_of(subject: Descriptor) -> list[Player]:
     return [subject.code_of_type(subject.player, Player)] if subject.player else []
 
 

@@ -17,7 +17,7 @@ from consensus_lab.check.vacuity.unused_rules import FOR_SCREENS
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.language.sentences import tr
-from consensus_lab.plugins.descriptor import Protocol, descriptor_of
+from consensus_lab.plugins.descriptor import Descriptor, descriptor_of
 from consensus_lab.scenarios.scenario import Performance
 from consensus_lab.sim import World
 from consensus_lab.site.browser.completions import members_of
@@ -92,17 +92,17 @@ def editable_rules(performance: Performance) -> dict[str, Editable]:
     return by_name
 
 
-def _is_faulty(rule: Editable, subject: Protocol, story: Performance) -> bool:
+def _is_faulty(rule: Editable, subject: Descriptor, story: Performance) -> bool:
     """Return whether a rule has a deliberate mistake, and the story both calls it and shows some harm."""
     has_mistake = rule.name in subject.faulty_rules or _is_of_wrong_variant(rule, subject)
     return has_mistake and rule.ran and shows_harm(story, has_faulty_rule=True)
 
 
-def _is_of_wrong_variant(rule: Editable, subject: Protocol) -> bool:
+def _is_of_wrong_variant(rule: Editable, subject: Descriptor) -> bool:
     return bool(subject.wrong_variants) and rule.module == subject.absolute(subject.wrong_variants)
 
 
-def _rules_of_recipe(called: Sequence[Editable], subject: Protocol) -> list[Editable]:
+def _rules_of_recipe(called: Sequence[Editable], subject: Descriptor) -> list[Editable]:
     """Return the called functions that belong to a recipe, which is a client-side algorithm such as a lock.
 
     They are sorted by module and then by line. The module that the story called first leads, because it has the recipe
@@ -122,7 +122,7 @@ def _rules_of_recipe(called: Sequence[Editable], subject: Protocol) -> list[Edit
     return sorted(rules, key=sort_key)
 
 
-def _is_subjects_own_rule(rule: Editable, subject: Protocol) -> bool:
+def _is_subjects_own_rule(rule: Editable, subject: Descriptor) -> bool:
     """Return whether the subject itself defines this rule, and not as one of its deliberately wrong variants."""
     return rule.module.startswith(f"{subject.package}.") and not _is_of_wrong_variant(rule, subject)
 

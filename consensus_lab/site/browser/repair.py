@@ -17,7 +17,7 @@ MOST_NAMED = 3
 """A verdict names at most this many of the faults that could not happen again."""
 
 
-class Verdict(NamedTuple):
+class RepairOutcome(NamedTuple):
     """Whether the harm is gone. `step_count` is the number of steps up to the picture that shows it."""
 
     ruling: Literal["gone", "remains", "open"]
@@ -35,7 +35,7 @@ def _unmet_goals(world: World) -> tuple[Violation, ...]:
     return world.violations(world.cast.eventually) if world.cast.eventually else ()
 
 
-def verdict_on(run: Rerun, story: Performance) -> Verdict:
+def verdict_on(run: Rerun, story: Performance) -> RepairOutcome:
     """Judge a rerun in which no rule has failed."""
     violated = first_violation(run)
     if violated is not None:
@@ -44,7 +44,7 @@ def verdict_on(run: Rerun, story: Performance) -> Verdict:
         headline = (
             tr("The harm is still there.") if is_storys_harm else tr("Your rule causes a different kind of harm.")
         )
-        return Verdict("remains", headline, [violation.in_words], step_count)
+        return RepairOutcome("remains", headline, [violation.in_words], step_count)
 
     step_count = len(run.steps)
     if story.violations:
@@ -56,9 +56,9 @@ def verdict_on(run: Rerun, story: Performance) -> Verdict:
         )
     elif unmet_goals := _unmet_goals(run.world):
         if run.world.quiet:
-            return Verdict("remains", tr("The harm is still there."), [unmet_goals[0].in_words], step_count)
+            return RepairOutcome("remains", tr("The harm is still there."), [unmet_goals[0].in_words], step_count)
         headline = tr("Not judged: the run has neither reached its goal nor ended.")
-        return Verdict("open", headline, [tr("Continue to see what follows.")], step_count)
+        return RepairOutcome("open", headline, [tr("Continue to see what follows.")], step_count)
     else:
         finding = tr("The story gets stuck. With your rule, the run reaches its goal, and violates no invariant.")
 
@@ -66,7 +66,7 @@ def verdict_on(run: Rerun, story: Performance) -> Verdict:
     if story.violations:
         details.append(tr("Progress was not judged, and even a rule that does nothing may preserve the invariants."))
     details.append(tr("One run is not a proof. “Check every schedule” tries others."))
-    return Verdict("gone", tr("The harm is gone in this run."), details, step_count)
+    return RepairOutcome("gone", tr("The harm is gone in this run."), details, step_count)
 
 
 def _violated_in(story: Performance) -> list[str]:

@@ -13,7 +13,7 @@ from consensus_lab.language.catalogue import translations
 from consensus_lab.language.sentences import language, speak
 from consensus_lab.site.cache.inputs import Inputs, current_stamp
 from consensus_lab.site.cache.parts import Parts, make
-from consensus_lab.site.cache.store import Made, Part
+from consensus_lab.site.cache.store import CacheKey, Made
 from consensus_lab.site.cache.workers import Worker, WorkerClosed
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.sources import BuildFailed
@@ -39,14 +39,14 @@ class Backlog(AbstractContextManager["Backlog"]):
         self._progress = progress
         self._in_background = in_background
         self._changed = threading.Condition()  # guards all of the following
-        self._waiting: dict[Part, None] = {}  # an ordered set
-        self._under_way: set[Part] = set()
-        self._done: set[Part] = set()
+        self._waiting: dict[CacheKey, None] = {}  # an ordered set
+        self._under_way: set[CacheKey] = set()
+        self._done: set[CacheKey] = set()
         self._has_failed = False
         self._is_closed = False
         self._workers: dict[Worker, threading.Thread] = {}
 
-    def add(self, parts: Iterable[Part], *, urgent: bool = False) -> None:
+    def add(self, parts: Iterable[CacheKey], *, urgent: bool = False) -> None:
         """Have these parts made, after all others or, if they are `urgent`, before them."""
         with self._changed:
             new = dict.fromkeys(part for part in _by_topic(parts) if not self._has_been_taken(part))
@@ -58,10 +58,10 @@ class Backlog(AbstractContextManager["Backlog"]):
                 self._workers[worker] = threading.Thread(target=self._keep_busy, args=(worker,), daemon=True)
                 self._workers[worker].start()
 
-    def _has_been_taken(self, part: Part) -> bool:
+    def _has_been_taken(self, part: CacheKey) -> bool:
         return part in self._done or part in self._under_way
 
-    def done(self) -> frozenset[Part]:
+    def done(self) -> frozenset[CacheKey]:
         """Return the parts that the workers have finished with. If one of them is not in the cache, it has failed."""
         with self._changed:
             return frozenset(self._done)
@@ -101,12 +101,12 @@ class Backlog(AbstractContextManager["Backlog"]):
                 self._finish_batch(batch, outcome)
         self._retire(worker)
 
-    def _next_batch(self, worker: Worker) -> list[Part]:
+    def _next_batch(self, worker: Worker) -> list[CacheKey]:
         """Take the first few topics. If there are none, retire the worker."""
         with self._changed:
             # When only a few parts are left, the other workers get their share.
             size = min(BATCH_SIZE, len(self._waiting) / len(self._workers))
-            batch: list[Part] = []
+            batch: list[CacheKey] = []
             for part in self._waiting:
                 if len(batch) >= size and part.topic != batch[-1].topic:
                     break
@@ -124,7 +124,7 @@ class Backlog(AbstractContextManager["Backlog"]):
             self._workers.pop(worker, None)
             self._changed.notify_all()
 
-    def _finish_batch(self, batch: list[Part], outcome: Outcome) -> None:
+    def _finish_batch(self, batch: list[CacheKey], outcome: Outcome) -> None:
         with self._changed:
             self._under_way.difference_update(batch)
             self._done.update(batch[: outcome.handled])
@@ -135,9 +135,9 @@ class Backlog(AbstractContextManager["Backlog"]):
             self._changed.notify_all()
 
 
-def _by_topic(parts: Iterable[Part]) -> list[Part]:
+def _by_topic(parts: Iterable[CacheKey]) -> list[CacheKey]:
     """Move each part up to the first one with the same topic, so that one worker makes them one after the other."""
-    parts_by_topic: dict[tuple[str, ...], list[Part]] = {}
+    parts_by_topic: dict[tuple[str, ...], list[CacheKey]] = {}
     for part in parts:
         parts_by_topic.setdefault(part.topic, []).append(part)
     return [part for related_parts in parts_by_topic.values() for part in related_parts]
@@ -153,11 +153,11 @@ class Outcome(NamedTuple):
     has_failed: bool
 
 
-def make_batch(contents: Contents, inputs: Inputs, batch: Sequence[Part], seconds: float) -> Outcome:
+def make_batch(contents: Contents, inputs: Inputs, batch: Sequence[CacheKey], seconds: float) -> Outcome:
     """Make and store the first topics of a batch, until these `seconds` are over."""
     parts = Parts(inputs)
     deadline = time.monotonic() + seconds
-    made_parts: dict[Part, Made] = {}
+    made_parts: dict[CacheKey, Made] = {}
     handled = 0
     has_failed = False
     for _topic, related_parts in groupby(batch, key=lambda part: part.topic):
@@ -175,7 +175,7 @@ def make_batch(contents: Contents, inputs: Inputs, batch: Sequence[Part], second
     return Outcome(handled, has_failed or not is_stored)
 
 
-def store_if_current(contents: Contents, parts: Parts, made_parts: Mapping[Part, Made]) -> bool:
+def store_if_current(contents: Contents, parts: Parts, made_parts: Mapping[CacheKey, Made]) -> bool:
     """Store parts that this worker has made, and return whether that was possible.
 
     The keys come from inputs that were read before this process started. If a file has been saved since then, we cannot

@@ -12,14 +12,14 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.plugins.catalogue import scenario_path
 from consensus_lab.site.cache.inputs import Group, Inputs
-from consensus_lab.site.cache.store import Made, Part, Product, Store
+from consensus_lab.site.cache.store import CacheKey, Made, Product, Store
 from consensus_lab.site.lectures import lecture_page
 from consensus_lab.site.pages import KINDS, marker_files, marker_text, subject_markers
 from consensus_lab.site.workbench.data import lesson_files
 from consensus_lab.site.workbench.step_markers import RULE, STEP, STEPS_END
 
 
-def make(part: Part) -> Made:
+def make(part: CacheKey) -> Made:
     """Make a part. The part's language must be the one that is spoken. Raises BadInput."""
     if part.product is Product.TEXT:
         return marker_text(part)
@@ -43,7 +43,7 @@ UNCACHED_MARKERS = ("map",)
 """These are quick to make, and they depend on the whole course."""
 
 
-def groups_of(part: Part) -> list[Group]:
+def groups_of(part: CacheKey) -> list[Group]:
     """Return the groups of inputs on all of whose files a part may depend. `own_files_of` adds single files."""
     if part.product is Product.SEARCH:
         return list(Group)
@@ -60,7 +60,7 @@ def groups_of(part: Part) -> list[Group]:
     return groups
 
 
-def own_files_of(part: Part) -> list[Path]:
+def own_files_of(part: CacheKey) -> list[Path]:
     """Return the story and the still that a story's figure is drawn from. For any other part, the list is empty.
 
     A story in Python may read other stories, so its figure is treated like any other part.
@@ -77,7 +77,7 @@ def own_files_of(part: Part) -> list[Path]:
     return [story, still] if still else [story]
 
 
-def is_cacheable(part: Part) -> bool:
+def is_cacheable(part: CacheKey) -> bool:
     """Return whether we know all that a part depends on. A teacher's own files may refer to any other file."""
     if part.product is Product.LECTURE:
         return part.arguments[0] in lecture_files()
@@ -106,9 +106,9 @@ class Parts:
     def __init__(self, inputs: Inputs) -> None:
         self.inputs = inputs
         self.store = Store()
-        self._keys: dict[Part, bytes] = {}
+        self._keys: dict[CacheKey, bytes] = {}
 
-    def key_of(self, part: Part) -> bytes:
+    def key_of(self, part: CacheKey) -> bytes:
         """Return a checksum of everything that a part depends on."""
         if part not in self._keys:
             checksums = [self.inputs.checksums[group] for group in groups_of(part)]
@@ -117,14 +117,14 @@ class Parts:
             self._keys[part] = hashlib.sha256(os.fsencode("\n".join(checksums))).digest()
         return self._keys[part]
 
-    def is_missing(self, part: Part) -> bool:
+    def is_missing(self, part: CacheKey) -> bool:
         """Return whether a part belongs in the cache, but is not there."""
         return is_cacheable(part) and not self.store.has(part, self.key_of(part))
 
-    def cached(self, part: Part) -> Made | None:
+    def cached(self, part: CacheKey) -> Made | None:
         """Return a part if the cache has it."""
         return self.store.get(part, self.key_of(part)) if is_cacheable(part) else None
 
-    def get(self, part: Part) -> Made:
+    def get(self, part: CacheKey) -> Made:
         """Return a part from the cache, or else make it without storing it. Raises BadInput."""
         return self.cached(part) or make(part)

@@ -26,7 +26,7 @@ class Product(Enum):
     SEARCH = "the search index"
 
 
-class Part(NamedTuple):
+class CacheKey(NamedTuple):
     """Names something that can be made and cached by itself."""
 
     language: str
@@ -65,13 +65,13 @@ class Store:
     def __init__(self) -> None:
         self.folder = folder_in_cache("site-parts")
 
-    def has(self, part: Part, key: bytes) -> bool:
+    def has(self, part: CacheKey, key: bytes) -> bool:
         """Return whether the part is stored under this key. This reads only the key, so `get` may still fail."""
         with suppress(OSError), self._file_of(part).open("rb") as file:
             return file.read(len(key)) == key
         return False
 
-    def get(self, part: Part, key: bytes) -> Made | None:
+    def get(self, part: CacheKey, key: bytes) -> Made | None:
         """Return the part, or None if it is missing, outdated or damaged."""
         file = self._file_of(part)
         try:
@@ -88,11 +88,11 @@ class Store:
                 file.unlink()  # Otherwise `has` would keep the workers from making it again.
             return None
 
-    def put(self, part: Part, key: bytes, made: Made) -> None:
+    def put(self, part: CacheKey, key: bytes, made: Made) -> None:
         """Store a part. Other processes see either the old file or the whole new one. Raises OSError."""
         data = marshal.dumps((made.text, dict(made.files), dict(made.words)))
         self.folder.mkdir(parents=True, exist_ok=True)
         write_whole(self._file_of(part), key + zlib.compress(data, level=1))
 
-    def _file_of(self, part: Part) -> Path:
+    def _file_of(self, part: CacheKey) -> Path:
         return self.folder / hashlib.sha256(repr(part).encode()).hexdigest()[:32]

@@ -13,7 +13,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.site.cache.backlog import store_if_current, switch_to
 from consensus_lab.site.cache.inputs import Inputs, read_inputs
 from consensus_lab.site.cache.parts import Parts, make
-from consensus_lab.site.cache.store import Made, Part, Product
+from consensus_lab.site.cache.store import CacheKey, Made, Product
 from consensus_lab.site.cache.workers import explanation_of
 from consensus_lab.site.edition import Edition
 from consensus_lab.site.figures import anchor
@@ -48,12 +48,12 @@ class Draft(NamedTuple):
     """A page for the browser, in which some figures may still be missing."""
 
     html: str
-    awaited: tuple[Part, ...]  # the figures that it lacks
-    wanted: tuple[Part, ...]  # those figures, and the files that the browser may soon ask for
+    awaited: tuple[CacheKey, ...]  # the figures that it lacks
+    wanted: tuple[CacheKey, ...]  # those figures, and the files that the browser may soon ask for
     mistakes: list[str]  # what an author should know, such as a failing story or a broken link
 
 
-def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried: Collection[Part]) -> Draft | None:
+def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried: Collection[CacheKey]) -> Draft | None:
     """Return a page, or None if there is no such page. Raises BadInput.
 
     The page waits only briefly for slow figures, and has a placeholder for each of the others. `tried` are the parts
@@ -67,15 +67,15 @@ def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried
     parts = Parts(inputs)
     all_parts = edition.parts_of(page)
     figures = [part for part in all_parts if _may_follow_later(part)]
-    made_now: dict[Part, Made] = {}
+    made_now: dict[CacheKey, Made] = {}
 
-    def get(part: Part) -> Made:
+    def get(part: CacheKey) -> Made:
         made = made_now.get(part) or parts.cached(part)
         if made is None:
             made = made_now[part] = make(part)
         return made
 
-    def figure_or_explanation(part: Part) -> Made:
+    def figure_or_explanation(part: CacheKey) -> Made:
         try:
             return get(part)
         except Exception as error:  # An author's unfinished story must not take the rest of the page away.
@@ -85,7 +85,7 @@ def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried
 
     ready = _figures_in_time(figures, parts, tried, figure_or_explanation)
 
-    def text_of(part: Part) -> Made:
+    def text_of(part: CacheKey) -> Made:
         if part not in figures:
             return get(part)
         made = ready.get(part) or _placeholder(part)
@@ -99,13 +99,13 @@ def draft_of(contents: Contents, inputs: Inputs, language: str, page: str, tried
     return Draft(html, awaited, wanted=(*awaited, *files), mistakes=warnings.take())
 
 
-def _may_follow_later(part: Part) -> bool:
+def _may_follow_later(part: CacheKey) -> bool:
     return part.product is Product.TEXT and part.kind in MAY_FOLLOW_LATER
 
 
 def _figures_in_time(
-    figures: Sequence[Part], parts: Parts, tried: Collection[Part], get: Callable[[Part], Made]
-) -> dict[Part, Made]:
+    figures: Sequence[CacheKey], parts: Parts, tried: Collection[CacheKey], get: Callable[[CacheKey], Made]
+) -> dict[CacheKey, Made]:
     """Return the cached figures, those that a page must not lack, and as many others as its patience allows."""
     missing = [part for part in figures if parts.is_missing(part)]
     # A reader needs the page's first figure. After an edit to a story, that story is the first one that is missing.
@@ -120,7 +120,7 @@ def _figures_in_time(
     return ready
 
 
-def _placeholder(part: Part) -> Made:
+def _placeholder(part: CacheKey) -> Made:
     """Stand in for a figure. That of a story has the figure's id, so a link to the figure leads there at once."""
     story = story_in(part.kind, part.arguments)
     html_id = anchor(story, part.on_page) if story else ""
@@ -162,7 +162,7 @@ def file_of(contents: Contents, inputs: Inputs, language: str, path: str) -> str
     return None
 
 
-def missing_parts(contents: Contents, inputs: Inputs, language: str) -> list[Part]:
+def missing_parts(contents: Contents, inputs: Inputs, language: str) -> list[CacheKey]:
     """Return all parts in one language that the cache lacks."""
     switch_to(language)
     return list(filter(Parts(inputs).is_missing, Edition(contents).parts))
@@ -174,7 +174,7 @@ def search_index(contents: Contents, inputs: Inputs, language: str) -> str:
     Call this only once in a process, because the theme's search plugin keeps its state in the module.
     """
     parts = Parts(inputs)
-    index_part = Part(language, Product.SEARCH)
+    index_part = CacheKey(language, Product.SEARCH)
     if cached := parts.cached(index_part):
         return cached.text
     logging.disable(logging.WARNING)  # jieba reports how it loads, and each page's warnings come when it is opened.

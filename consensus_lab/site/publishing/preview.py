@@ -13,7 +13,7 @@ from consensus_lab.language.catalogue import ENGLISH
 from consensus_lab.site.cache.backlog import Backlog, Progress
 from consensus_lab.site.cache.inputs import Inputs, read_inputs
 from consensus_lab.site.cache.jobs import Jobs
-from consensus_lab.site.cache.store import Part
+from consensus_lab.site.cache.store import CacheKey
 from consensus_lab.site.cache.workers import Worker, WorkerClosed
 from consensus_lab.site.publishing import on_demand
 from consensus_lab.site.publishing.complete import complete_site
@@ -34,7 +34,7 @@ class Crew:
         self.front = Worker()  # makes what a browser is waiting for
         self.backlog = Backlog(contents, inputs, progress, in_background=True)
         self.jobs = Jobs()
-        self.drafts: dict[tuple[str, str], tuple[Draft, frozenset[Part]]] = {}
+        self.drafts: dict[tuple[str, str], tuple[Draft, frozenset[CacheKey]]] = {}
         """The pages that have been made, by path and version. Each comes with the parts that were done by then."""
 
     def close(self) -> None:

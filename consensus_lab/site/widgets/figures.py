@@ -10,7 +10,7 @@ from consensus_lab.board.slide import Card, Frame, Scene, Slide
 from consensus_lab.board.style import well_formed
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.language.sentences import tr
-from consensus_lab.plugins.descriptor import Protocol, is_ours, load_from_each
+from consensus_lab.plugins.descriptor import Descriptor, is_ours, load_from_each
 from consensus_lab.presentation.picture import Board
 from consensus_lab.site.figures import FOLDER, poster_picture, rounds_script, with_stop
 from consensus_lab.site.sources import BuildFailed, cache_by_language
@@ -31,7 +31,7 @@ def all_widgets() -> dict[str, Widget]:
     return widgets
 
 
-def _widgets_of(subject: Protocol) -> Iterator[tuple[bool, Widget]]:
+def _widgets_of(subject: Descriptor) -> Iterator[tuple[bool, Widget]]:
     """Yield the widgets of a subject, each with whether the subject belongs to the course. Raises BadInput."""
     for reference in subject.widgets:
         module = subject.code_of_type(reference, ModuleType)

@@ -12,7 +12,7 @@ from html import escape
 from typing import Any
 
 from consensus_lab.course.steps.earlier_work import filler_of
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.first_stages import opens_with_first_stage
 from consensus_lab.course.steps.own_rules import own_boards
 from consensus_lab.course.steps.path import (
@@ -187,7 +187,7 @@ def _described_exercise(lesson: Lesson, exercise: Exercise, handout: str) -> dic
     }
 
 
-def asks_for_a_rule(lesson: Lesson, step: Step) -> bool:
+def asks_for_a_rule(lesson: Lesson, step: CourseStep) -> bool:
     """Return whether a step has an exercise that is answered with code, and not by clicks."""
     exercise = step.exercise_in(lesson)
     return exercise is not None and exercise.base not in CLICKABLE_KINDS

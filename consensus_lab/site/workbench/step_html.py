@@ -10,7 +10,7 @@ from html import escape
 from typing import Any
 
 from consensus_lab.board.deck import Deck, deck_of
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.own_rules import PART, OwnBoard, own_boards
 from consensus_lab.course.steps.path import Stop, destination_of, path_units, stop_of, stops_after, system_stop_for
 from consensus_lab.course.steps.replay import story_of
@@ -21,7 +21,7 @@ from consensus_lab.course.turns.outcomes import outcome_of
 from consensus_lab.grading.lessons import Exercise, Lesson
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import in_paragraphs, tr, translated
-from consensus_lab.plugins.descriptor import Protocol, descriptor, descriptors
+from consensus_lab.plugins.descriptor import Descriptor, descriptor, descriptors
 from consensus_lab.presentation.facts import called
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.chapters import title_of_stop
@@ -75,7 +75,7 @@ def rule_html(lesson_argument: str, name: str) -> str:
     return f'<blockquote class="step-rule" markdown>\n\n{rule}\n\n</blockquote>'
 
 
-def _needs_real_servers(lesson: Lesson, step: Step) -> bool:
+def _needs_real_servers(lesson: Lesson, step: CourseStep) -> bool:
     """Return whether each test of a step's exercise is marked ``server=True``, so that a browser can run none."""
     marks = []
     for node in lesson.parsed("test_exercise.py").body:
@@ -85,7 +85,7 @@ def _needs_real_servers(lesson: Lesson, step: Step) -> bool:
     return bool(marks) and all("server=True" in map(ast.unparse, mark.keywords) for mark in marks)
 
 
-def _way_to_terminal(lesson: Lesson, step: Step) -> str:
+def _way_to_terminal(lesson: Lesson, step: CourseStep) -> str:
     """Return the commands that take the place of a step's editor."""
     why = tr("A browser cannot start real servers, so they need [the installed program](install.md#install).")
     export = tr("In the editor of any lesson, press **More** and then **Export all progress**.")
@@ -103,7 +103,7 @@ def _way_to_terminal(lesson: Lesson, step: Step) -> str:
     )
 
 
-def _place_of(lesson: Lesson, step: Step) -> Json:
+def _place_of(lesson: Lesson, step: CourseStep) -> Json:
     """Return where a step stands in its unit."""
     unit = unit_of(lesson, step.name)
     facts = {"unit": unit.name, "side": unit.label_of(step)}
@@ -121,7 +121,7 @@ def _anchor_of_ending(unit: Unit) -> str:
     return f"run-my-{unit.whole_lesson.short if unit.whole_lesson else unit.name}"
 
 
-def _shell(step: Step) -> str:
+def _shell(step: CourseStep) -> str:
     """Return the figure of the subject that has a shell. Without scripts and on paper, a transcript replaces it."""
     for subject in descriptors():
         if subject.shell and "shell" in subject.markers:
@@ -132,7 +132,7 @@ def _shell(step: Step) -> str:
     raise BadInput(f"no subject has a shell for the step {step.name}")
 
 
-def _transcript(subject: Protocol, commands: Sequence[str]) -> str:
+def _transcript(subject: Descriptor, commands: Sequence[str]) -> str:
     """Run the commands, and list each with its output. The clock starts at 0, so that all builds agree."""
     interpreter = subject.code(subject.shell)(0)
     lines = []
@@ -147,7 +147,7 @@ def _element(tag: str, anchor: str, facts: Json, html: str) -> str:
     return f'<div class="step" id="{anchor}"><{tag} data-facts={json_attribute(facts)}>\n{html}\n</{tag}></div>'
 
 
-def _story(lesson: Lesson, step: Step, on_page: Sequence[str]) -> tuple[str, Json]:
+def _story(lesson: Lesson, step: CourseStep, on_page: Sequence[str]) -> tuple[str, Json]:
     """Return the figure of the failing story, and what the scripts need to know about it."""
     story = performed(step.story) if has_figure(step) else story_of(step.story)
     deck = deck_of(story)
@@ -170,7 +170,7 @@ def _figure_of_own_story(deck: Deck, title: str, stem: str) -> str:
     return f'<figure class="story">{caption}<div class="story-picture">{picture}</div></figure>'
 
 
-def _turn(step: Step) -> tuple[str, Json]:
+def _turn(step: CourseStep) -> tuple[str, Json]:
     """Return the turn as a question whose answers are folded away, and what the scripts need to know about it."""
     turn = load_turn(step.turn)
     moment = moment_of(turn)
@@ -204,7 +204,7 @@ def _inline(markdown: str) -> str:
     return paragraphs.replace("</p>\n<p>", "<br>")
 
 
-def _exercise(lesson: Lesson, step: Step, exercise: Exercise, *, is_published: bool) -> tuple[str, Json]:
+def _exercise(lesson: Lesson, step: CourseStep, exercise: Exercise, *, is_published: bool) -> tuple[str, Json]:
     """Return the sentence that stands in for the editor, and what the scripts need to open that."""
     link = f'<a href="lesson-{lesson.short}.html">{escape(lesson.title)}</a>'
     sentence = tr(

@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 from urllib.parse import quote, unquote
 
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.path import stop_of, stops
 from consensus_lab.course.steps.units import LessonStep, Unit, listed_units, unit_named
 from consensus_lab.grading.lessons import Lesson, find_lesson, lessons
@@ -33,7 +33,7 @@ def lesson_in_marker(argument: str) -> Lesson:
     return find_lesson(argument)
 
 
-def step_in_marker(lesson_argument: str, name: str) -> tuple[Lesson, Step]:
+def step_in_marker(lesson_argument: str, name: str) -> tuple[Lesson, CourseStep]:
     """Return the step that a marker names, with its lesson. Raises BadInput."""
     lesson = lesson_in_marker(lesson_argument)
     return lesson, steps_of(lesson).named(name)
@@ -62,7 +62,7 @@ def counted_steps(unit: Unit) -> list[LessonStep]:
     return [placed for each in in_chapter for placed in each.main]
 
 
-def has_figure(step: Step) -> bool:
+def has_figure(step: CourseStep) -> bool:
     """Return whether a step's story is an ordinary figure. A story in the lesson's own folder cannot be taken over."""
     return step.story in scenario_files()
 

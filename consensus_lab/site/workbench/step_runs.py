@@ -3,7 +3,7 @@
 from consensus_lab.board.deck import Deck, deck_of
 from consensus_lab.board.svg import NARROW, WIDE, svg
 from consensus_lab.board.svg.export import export_round
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.replay import replay, story_of
 from consensus_lab.course.turns.files import load_turn
 from consensus_lab.course.turns.moments import moment_of
@@ -17,7 +17,7 @@ from consensus_lab.site.workbench.own_solutions import has_written_solution, wit
 from consensus_lab.site.workbench.step_markers import has_figure, step_in_marker
 
 
-def stem_of(lesson: Lesson, step: Step) -> str:
+def stem_of(lesson: Lesson, step: CourseStep) -> str:
     """Return the beginning of the paths of a step's files."""
     return f"{FOLDER}/step.{lesson.name}.{step.name}"
 
@@ -29,7 +29,7 @@ def round_of_harm(deck: Deck) -> int:
     return next((at for at in range(deck.last + 1) if deck.scene(at).alarm), deck.last)
 
 
-def has_run_of_solution(lesson: Lesson, step: Step, *, is_published: bool) -> bool:
+def has_run_of_solution(lesson: Lesson, step: CourseStep, *, is_published: bool) -> bool:
     """Return whether "Show the solution" has a run to play."""
     exercise = step.exercise_in(lesson)
     if exercise is None or withholds_solution(lesson, exercise, is_published=is_published):

@@ -7,7 +7,7 @@ the learner has chosen one version. Whatever is replaced is kept as an earlier v
 
 import os
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.methods import body_for_writing, editor_text, method_in, starting_method, tidy
 from consensus_lab.course.work.folders import Folders, LessonInPlace
 from consensus_lab.grading.lessons import Lesson
@@ -19,7 +19,7 @@ from consensus_lab.tui.course.versions import Versions
 class Draft:
     """The method that a learner is writing. Raises BadInput if the lesson's folder can be neither read nor created."""
 
-    def __init__(self, lesson: Lesson, step: Step, folders: Folders) -> None:
+    def __init__(self, lesson: Lesson, step: CourseStep, folders: Folders) -> None:
         self.lesson = lesson
         self.step = step
         self._folders = folders

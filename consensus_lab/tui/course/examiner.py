@@ -24,7 +24,7 @@ MOST_PRINTED = 20
 
 
 @dataclass(frozen=True)
-class Verdict:
+class ExerciseResult:
     """What the tests say of one exercise."""
 
     exercise: str
@@ -76,12 +76,12 @@ class Examiner:
         self._warm_start = self._resources.enter_context(warm_start(lesson.folder / LESSON_TESTS, 1))
         self._is_closed = False
 
-    def judge(self, book: Workbook, exercise: str) -> Verdict:
+    def judge(self, book: Workbook, exercise: str) -> ExerciseResult:
         """Run the tests of an exercise. This waits for them, so call it in a thread."""
         try:
-            return Verdict(exercise, grade(book, only=exercise, briefly=True, start=self._start).own_work())
+            return ExerciseResult(exercise, grade(book, only=exercise, briefly=True, start=self._start).own_work())
         except Exception as error:  # Whatever has stopped the grader, the screen must not wait for it forever.
-            return Verdict(exercise, trouble=str(error) or type(error).__name__)
+            return ExerciseResult(exercise, trouble=str(error) or type(error).__name__)
 
     def _start(self, command: list[str], output: Path) -> AbstractContextManager[Running]:
         if self._is_closed:  # The grader would replace the process that `close` has ended.
@@ -100,7 +100,7 @@ class ResultPanel(NamedTuple):
     rows_of_cause: int = 0  # These first rows of a failure have its sentence, its inputs and the lines that ran.
 
 
-def result_panel(verdict: Verdict, book: Workbook, width: int) -> ResultPanel:
+def result_panel(verdict: ExerciseResult, book: Workbook, width: int) -> ResultPanel:
     """The first failure with its picture, or else what the rule has printed and the passed tests."""
     sheet = Sheet()
     # A step's editor does not show the imports, and a misspelled one may be the cause of the failure.

@@ -24,7 +24,7 @@ from consensus_lab.tui.course.progress import MARKS, Status, ending_title, has_r
 from consensus_lab.tui.course.prose import paragraph, prose
 from consensus_lab.tui.course.shell import Shell
 from consensus_lab.tui.course.turn import choices_sheet, question_sheet, verdict_sheet
-from consensus_lab.tui.course.walk import Page, Part, Walk
+from consensus_lab.tui.course.walk import Page, StepPhase, Walk
 
 ROWS_FOR_A_TASK = 36
 """From this height on, a usual task fits above the editor."""
@@ -50,11 +50,11 @@ def step_page(walk: Walk, width: int, height: int, progress: float = 1) -> Sheet
     """The page of a step that is in sight. Raises BadInput."""
     if walk.page is not None:
         return _run_page(walk, walk.page, width, height, progress)
-    if walk.part is Part.TURN:
+    if walk.part is StepPhase.TURN:
         return _turn_page(walk, width, height)
     if walk.shell is not None:
         return _shell_page(walk, walk.shell, width, height)
-    if walk.part is Part.SITUATION:
+    if walk.part is StepPhase.SITUATION:
         return _situation_page(walk, width, height)
     return _rule_page(walk, width, height)
 
@@ -97,11 +97,13 @@ def _keys(main: Offer, width: int, *more: Offer) -> Sheet:
 def _way_on(walk: Walk) -> Offer:
     """The key that leaves the part in sight, with what it leads to."""
     words = {
-        Part.SHELL: tr("Enter: open the shell"),
-        Part.STORY: tr("Enter: watch the run"),
-        Part.TURN: tr("Enter: your turn"),
-        Part.RULE: tr("Enter: the rule"),
-        Part.WRITING: tr("Enter: write the rule") if has_rule(walk.step, walk.lesson) else tr("Enter: your prediction"),
+        StepPhase.SHELL: tr("Enter: open the shell"),
+        StepPhase.STORY: tr("Enter: watch the run"),
+        StepPhase.TURN: tr("Enter: your turn"),
+        StepPhase.RULE: tr("Enter: the rule"),
+        StepPhase.WRITING: tr("Enter: write the rule")
+        if has_rule(walk.step, walk.lesson)
+        else tr("Enter: your prediction"),
     }
     return words[walk.next_part] if walk.next_part else tr("Enter: go on"), "forward"
 
@@ -148,13 +150,13 @@ def _turn_page(walk: Walk, width: int, height: int) -> Sheet:
 
 def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) -> Sheet:
     count = f"{walk.at + 1}/{len(walk.pages)}"
-    if walk.part is Part.MOVE:
+    if walk.part is StepPhase.MOVE:
         about = tr("Your move: {move}", move=translated(walk.current.turn.moves[walk.move].text))
     else:
         about = page.slide.scene.variant
     head = step_heading(walk, width).add(heading(about, count, width, "amber"))
     words = _words(walk, page, width)
-    usual_rows = most_rows([each.slide for each in walk.pages], width, is_story=walk.part is Part.STORY)
+    usual_rows = most_rows([each.slide for each in walk.pages], width, is_story=walk.part is StepPhase.STORY)
     words = words.to(max(len(words.lines), usual_rows))
     polls = [each.slide.question for each in walk.pages if each.slide.question]
     question_rows = max((len(choices_sheet(poll.question, poll.answers, width).lines) for poll in polls), default=0)
@@ -165,8 +167,8 @@ def _run_page(walk: Walk, page: Page, width: int, height: int, progress: float) 
 
 def _words(walk: Walk, page: Page, width: int) -> Sheet:
     if page.words == "round":
-        return words_of(page.slide, width, is_story=walk.part is Part.STORY)
-    if walk.part is Part.MOVE:
+        return words_of(page.slide, width, is_story=walk.part is StepPhase.STORY)
+    if walk.part is StepPhase.MOVE:
         return verdict_sheet(walk.current.turn.outcome(walk.move), width)
     if page.words == "conclusion":
         sheet = Sheet().say(tr("What went wrong"), width, "amber", bold=True)

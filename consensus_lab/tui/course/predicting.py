@@ -10,7 +10,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.board.key_row import key_row
 from consensus_lab.tui.board.sheet import STAGE, Sheet
-from consensus_lab.tui.course.examiner import Verdict
+from consensus_lab.tui.course.examiner import ExerciseResult
 from consensus_lab.tui.course.keys import bindings_of, prediction_keys
 from consensus_lab.tui.course.layout import heading, picture_page
 from consensus_lab.tui.course.pages import step_heading
@@ -123,7 +123,7 @@ class PredictionScreen(ExerciseScreen):
         self.is_testing = True
         self._in_thread(partial(self._examiner.judge, runnable, self.exercise.name), self._take_verdict)
 
-    def _take_verdict(self, verdict: Verdict) -> None:
+    def _take_verdict(self, verdict: ExerciseResult) -> None:
         self.is_testing = False
         trouble = verdict.store_in(self.book, self.walk.progress.folders)
         if not verdict.has_passed:

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal, NamedTuple
 
 from consensus_lab.board.spans import Span
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import is_as_given
 from consensus_lab.course.steps.path import lesson_after, path_units, stops, units_with
 from consensus_lab.course.steps.preferences import Preferences
@@ -90,7 +90,7 @@ class Progress:
             return []
         return list(compress(main, is_open))
 
-    def mark_read(self, lesson: Lesson, step: Step) -> None:
+    def mark_read(self, lesson: Lesson, step: CourseStep) -> None:
         self._preferences.remember("read", sorted(self._read | {LessonStep(lesson, step).key}))
 
     @property
@@ -228,7 +228,7 @@ def learners_units() -> list[Unit]:
     return [Unit(unit.name, tuple(map(for_learner, unit.lessons)), unit.file) for unit in units()]
 
 
-def has_rule(step: Step, lesson: Lesson) -> bool:
+def has_rule(step: CourseStep, lesson: Lesson) -> bool:
     """Whether a step asks for a rule. A prediction is an exercise, too, but no node runs it."""
     exercise = step.exercise_in(lesson)
     return exercise is not None and exercise.base != "Prediction"

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from consensus_lab.board.slide import Slide
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.replay import Replay, Unrepeatable, replay, story_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.loading import loadable
@@ -56,7 +56,7 @@ class Film(NamedTuple):
 class Replayer:
     """The screen's handle on the child. `replay` and `search` wait for it, so call them in a thread."""
 
-    def __init__(self, lesson: Lesson, step: Step) -> None:
+    def __init__(self, lesson: Lesson, step: CourseStep) -> None:
         self._setup = {"folder": str(lesson.folder), "step": dataclasses.asdict(step), "language": language()}
         self._turn = threading.Lock()  # held during a request
         self._is_closed = False
@@ -125,7 +125,7 @@ def serve() -> None:
     os.dup2(null_device, 0)
     os.dup2(null_device, 1)
 
-    lesson, step = Lesson(Path(setup["folder"])), Step(**setup["step"])
+    lesson, step = Lesson(Path(setup["folder"])), CourseStep(**setup["step"])
     with speaking(setup["language"]):
         with suppress(Exception):  # This only imports ahead, while the learner is typing.
             story_of(step.replayed_story)
@@ -139,7 +139,7 @@ def serve() -> None:
             answers.flush()
 
 
-def _answer(lesson: Lesson, step: Step, request: dict[str, Any]) -> bytes:
+def _answer(lesson: Lesson, step: CourseStep, request: dict[str, Any]) -> bytes:
     file = Path(request["rule"])
     try:
         with unnoticed():
@@ -156,7 +156,7 @@ def _answer(lesson: Lesson, step: Step, request: dict[str, Any]) -> bytes:
         return _pickled(Film(ending=tr("This run cannot be shown: {reason}", reason=error)))
 
 
-def _searched(lesson: Lesson, step: Step, file: Path) -> Film:
+def _searched(lesson: Lesson, step: CourseStep, file: Path) -> Film:
     from consensus_lab.course.steps.harm import search_for_harm  # It loads the model checker.
 
     found = search_for_harm(Workbook(lesson, file), lesson.exercise_named(step.exercise))

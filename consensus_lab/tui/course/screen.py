@@ -29,7 +29,7 @@ from consensus_lab.tui.course.ending import LOADING_SECONDS, Ending
 from consensus_lab.tui.course.keys import bindings_of, step_keys
 from consensus_lab.tui.course.pages import broken_page, contents_page, diagram_page, ending_page, step_page
 from consensus_lab.tui.course.progress import Place, Status
-from consensus_lab.tui.course.walk import Part, Walk
+from consensus_lab.tui.course.walk import StepPhase, Walk
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.help import help_dialog
 from consensus_lab.user_code.time_limit import time_limit
@@ -37,7 +37,7 @@ from consensus_lab.user_code.time_limit import time_limit
 if TYPE_CHECKING:
     from consensus_lab.grading.workbook import Workbook
     from consensus_lab.tui.app import SteppingApp
-    from consensus_lab.tui.course.examiner import Examiner, Verdict
+    from consensus_lab.tui.course.examiner import Examiner, ExerciseResult
 
 FAILURES = (BadInput, TimeLimit)
 """How a teacher's step, or a learner's file, can fail."""
@@ -70,13 +70,13 @@ class StepsScreen(SheetScreen):
         try:
             move()
             walk = self.walk
-            if walk.part is Part.WRITING:
+            if walk.part is StepPhase.WRITING:
                 from consensus_lab.tui.course.predicting import exercise_screen  # Only the editor needs the grader.
 
                 self.app.ask(exercise_screen(walk), self._after_writing)
-            elif walk.part is Part.CONTENTS:
+            elif walk.part is StepPhase.CONTENTS:
                 self._statuses = walk.progress.statuses(walk.unit.all)
-            elif walk.part is Part.ENDING:
+            elif walk.part is StepPhase.ENDING:
                 self._ending = Ending(walk)
         except FAILURES as error:
             self.trouble = str(error)
@@ -105,17 +105,17 @@ class StepsScreen(SheetScreen):
 
     def sheet(self, width: int, height: int) -> Sheet:
         walk = self.walk
-        if walk.part is Part.ENDING and self._ending:
+        if walk.part is StepPhase.ENDING and self._ending:
             notice = tr("Testing your rules …") if self._examiners else self.trouble
             return ending_page(walk, self._ending, notice, width, height)
         if self.trouble:
             return broken_page(walk, self.trouble, width, height)
-        if walk.part is Part.CONTENTS and self._statuses:
+        if walk.part is StepPhase.CONTENTS and self._statuses:
             return contents_page(walk, self._statuses, width, height)
-        if walk.part in (Part.CONTENTS, Part.WRITING, Part.ENDING):
+        if walk.part in (StepPhase.CONTENTS, StepPhase.WRITING, StepPhase.ENDING):
             return Sheet()  # The page is not prepared yet, or the editor covers it.
         try:
-            if walk.part is Part.DIAGRAM:
+            if walk.part is StepPhase.DIAGRAM:
                 return diagram_page(walk, width, height)
             return step_page(walk, width, height, self.motion.progress)
         except FAILURES as error:
@@ -144,7 +144,7 @@ class StepsScreen(SheetScreen):
         self.walk.is_typing = is_typing
 
     async def action_forward(self) -> None:
-        if self.walk.part is Part.ENDING and self._ending:
+        if self.walk.part is StepPhase.ENDING and self._ending:
             await self.run_action(self._ending.default.action)
         else:
             self._go(self.walk.forward)
@@ -153,14 +153,14 @@ class StepsScreen(SheetScreen):
         self._go(self.walk.back)
 
     def action_skip(self) -> None:
-        self._go(self.walk.begin_ending if self.walk.part is Part.CONTENTS else self.walk.skip)
+        self._go(self.walk.begin_ending if self.walk.part is StepPhase.CONTENTS else self.walk.skip)
 
     async def action_choose(self, number: int) -> None:
-        if self.walk.part is Part.CONTENTS:
+        if self.walk.part is StepPhase.CONTENTS:
             self._point_at(number)
         elif number == 0:
             return
-        elif self.walk.part is not Part.ENDING:
+        elif self.walk.part is not StepPhase.ENDING:
             self._go(partial(self.walk.choose, number - 1))
         elif self._ending and number <= len(self._ending.choices):
             await self.run_action(self._ending.choices[number - 1].action)
@@ -173,7 +173,7 @@ class StepsScreen(SheetScreen):
             self.action_scroll(self._typed_number - 1 - self.walk.index)
 
     def action_scroll(self, by: int) -> None:
-        if self.walk.part is Part.CONTENTS:
+        if self.walk.part is StepPhase.CONTENTS:
             self.walk.index = max(0, min(self.walk.index + by, len(self.walk.order) - 1))
             self.canvas.scrolled = self.walk.index - self.size.height // 2  # The chosen step stays in sight.
         elif self.walk.shell is not None:
@@ -190,7 +190,7 @@ class StepsScreen(SheetScreen):
         self.draw()
 
     def action_contents(self) -> None:
-        if self.walk.part is Part.CONTENTS:
+        if self.walk.part is StepPhase.CONTENTS:
             self.action_start_page()
         else:
             self._go(self.walk.open_contents)
@@ -285,7 +285,7 @@ class StepsScreen(SheetScreen):
 
         threading.Thread(target=copy_context().run, args=(judge,), daemon=True).start()
 
-    def _take_verdicts(self, examiners: list[Examiner], verdicts: list[tuple[Workbook, Verdict]]) -> None:
+    def _take_verdicts(self, examiners: list[Examiner], verdicts: list[tuple[Workbook, ExerciseResult]]) -> None:
         if examiners is not self._examiners:
             return
         folders = self.walk.progress.folders

@@ -6,7 +6,7 @@ from typing import Literal, NamedTuple
 
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.slide import Slide
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.replay import story_of
 from consensus_lab.course.turns.files import load_turn
 from consensus_lab.grading.lessons import Lesson
@@ -16,7 +16,7 @@ from consensus_lab.tui.course.shell import Shell
 from consensus_lab.tui.course.turn import PlayedTurn
 
 
-class Part(Enum):
+class StepPhase(Enum):
     """What the screen shows. All but the first and the last two are parts of a step, in their usual order."""
 
     CONTENTS = auto()
@@ -45,7 +45,7 @@ class Repair(NamedTuple):
     origin: Walk | None  # at the ending that has offered the visit; None if the start page has
 
 
-def is_rule_last(step: Step, lesson: Lesson) -> bool:
+def is_rule_last(step: CourseStep, lesson: Lesson) -> bool:
     """If a prediction is a step's only question, then the rule would give its answer away."""
     return bool(step.exercise) and not has_rule(step, lesson) and not step.turn and not step.story
 
@@ -53,21 +53,21 @@ def is_rule_last(step: Step, lesson: Lesson) -> bool:
 class OpenStep:
     """A step with its runs, which are played when they are first needed, and with what the learner has chosen."""
 
-    def __init__(self, step: Step, *, ends_with_rule: bool = False) -> None:
+    def __init__(self, step: CourseStep, *, ends_with_rule: bool = False) -> None:
         self.step = step
         self.tried: set[int] = set()  # the indexes of the moves whose verdict the learner has seen
         self.answers: dict[int, int] = {}  # the index of the learner's answer, by the round of the story's question
         keys = {
-            Part.SITUATION: step.situation,
-            Part.SHELL: step.shell,
-            Part.STORY: step.story,
-            Part.TURN: step.turn,
-            Part.RULE: step.rule,
-            Part.WRITING: step.exercise,
+            StepPhase.SITUATION: step.situation,
+            StepPhase.SHELL: step.shell,
+            StepPhase.STORY: step.story,
+            StepPhase.TURN: step.turn,
+            StepPhase.RULE: step.rule,
+            StepPhase.WRITING: step.exercise,
         }
         self.parts = [part for part, value in keys.items() if value]
         if ends_with_rule:
-            self.parts.sort(key=lambda part: part is Part.RULE)
+            self.parts.sort(key=lambda part: part is StepPhase.RULE)
 
     @cached_property
     def shell(self) -> Shell:
@@ -114,7 +114,7 @@ class Walk:
         self.progress = progress
         self.order = [OpenStep(step, ends_with_rule=is_rule_last(step, lesson)) for lesson, step in self.unit.all]
         self.index = 0  # of the step in `order`
-        self.part = Part.CONTENTS
+        self.part = StepPhase.CONTENTS
         self.pages: list[Page] = []  # of the run in sight
         self.at = 0  # the index of the page in sight
         self.move = 0  # the index of the move that was chosen last
@@ -128,8 +128,8 @@ class Walk:
             self.open_ending()
         else:
             self.index = self._index_of(place)
-            is_writing = place.is_writing and Part.WRITING in self.current.parts
-            self._enter(Part.WRITING if is_writing else self.current.parts[0])
+            is_writing = place.is_writing and StepPhase.WRITING in self.current.parts
+            self._enter(StepPhase.WRITING if is_writing else self.current.parts[0])
 
     def _index_of(self, place: Place) -> int:
         for index, (lesson, step) in enumerate(self.unit.all):
@@ -147,7 +147,7 @@ class Walk:
         return self.order[self.index]
 
     @property
-    def step(self) -> Step:
+    def step(self) -> CourseStep:
         return self.current.step
 
     @property
@@ -161,17 +161,17 @@ class Walk:
 
     @property
     def shows_verdict(self) -> bool:
-        return self.part is Part.MOVE and self.at == len(self.pages) - 1
+        return self.part is StepPhase.MOVE and self.at == len(self.pages) - 1
 
     @property
-    def next_part(self) -> Part | None:
+    def next_part(self) -> StepPhase | None:
         """The part of this step that follows the one in sight. None after the last one."""
         return next(iter(self.current.parts[self._part_index + 1 :]), None)
 
     @property
     def _part_index(self) -> int:
         """A move's run belongs to its turn."""
-        return self.current.parts.index(Part.TURN if self.part is Part.MOVE else self.part)
+        return self.current.parts.index(StepPhase.TURN if self.part is StepPhase.MOVE else self.part)
 
     @property
     def ends_unit(self) -> bool:
@@ -182,16 +182,16 @@ class Walk:
 
     def forward(self) -> None:
         """Go to the next page, unless the learner has to choose something first."""
-        if self.part is Part.CONTENTS:
+        if self.part is StepPhase.CONTENTS:
             self.open_step(self.index)
-        elif self.part in (Part.TURN, Part.ENDING) or self.awaits_answer:
+        elif self.part in (StepPhase.TURN, StepPhase.ENDING) or self.awaits_answer:
             return
         elif self.shell and self.is_typing and self.shell.command:
             self.shell.run()
         elif self.at + 1 < len(self.pages):
             self._turn_to(self.at + 1)
-        elif self.part is Part.MOVE and not self.current.turn.moves[self.move].is_protocols:
-            self._enter(Part.TURN)
+        elif self.part is StepPhase.MOVE and not self.current.turn.moves[self.move].is_protocols:
+            self._enter(StepPhase.TURN)
         else:
             self._leave_part()
 
@@ -199,19 +199,19 @@ class Walk:
         """Go to the last page of the run in sight, or else to the next part."""
         if self.at + 1 < len(self.pages):
             self._turn_to(len(self.pages) - 1)
-        elif self.part not in (Part.CONTENTS, Part.ENDING):
+        elif self.part not in (StepPhase.CONTENTS, StepPhase.ENDING):
             self._leave_part()
 
     def back(self) -> None:
         if self.at > 0:
             self._turn_to(self.at - 1)
-        elif self.part is Part.ENDING and self.unit.diagram:
-            self._show(Part.DIAGRAM)
-        elif self.part in (Part.DIAGRAM, Part.ENDING):
+        elif self.part is StepPhase.ENDING and self.unit.diagram:
+            self._show(StepPhase.DIAGRAM)
+        elif self.part in (StepPhase.DIAGRAM, StepPhase.ENDING):
             self._back_to_step(len(self.unit.main) - 1)
-        elif self.part is Part.MOVE:
-            self._enter(Part.TURN)
-        elif self.part is not Part.CONTENTS:
+        elif self.part is StepPhase.MOVE:
+            self._enter(StepPhase.TURN)
+        elif self.part is not StepPhase.CONTENTS:
             earlier = self.current.parts[: self._part_index]
             if earlier:
                 self._enter(earlier[-1], at_end=True)
@@ -223,15 +223,15 @@ class Walk:
     def choose(self, index: int) -> None:
         """Take the move or the answer with this index, if the page offers one."""
         page = self.page
-        if (self.part is Part.TURN or self.shows_verdict) and index < len(self.current.turn.moves):
+        if (self.part is StepPhase.TURN or self.shows_verdict) and index < len(self.current.turn.moves):
             self.move = index
-            self._enter(Part.MOVE)
+            self._enter(StepPhase.MOVE)
         elif page and page.slide.question and self.awaits_answer and index < len(page.slide.question.answers):
             self.current.answers[page.slide.at] = index
 
     def return_to(self, system: OwnSystem, origin: Walk | None) -> None:
         """If a visit has opened the editor, lead back to the visit from there. A new step leads on as usual."""
-        if self.part is Part.WRITING:
+        if self.part is StepPhase.WRITING:
             self.repair = Repair(system, origin)
 
     def open_step(self, index: int) -> None:
@@ -241,17 +241,17 @@ class Walk:
 
     def open_contents(self) -> None:
         self.repair = None
-        self._show(Part.CONTENTS)
+        self._show(StepPhase.CONTENTS)
 
     def begin_ending(self) -> None:
         """Open the ending at its first page."""
         self.open_ending()
         if self.unit.diagram:
-            self._show(Part.DIAGRAM)
+            self._show(StepPhase.DIAGRAM)
 
     def open_ending(self) -> None:
         self.repair = None
-        self._show(Part.ENDING)
+        self._show(StepPhase.ENDING)
         self.progress.visit(Place.of_unit(self.unit, ENDING))
 
     def _back_to_step(self, index: int) -> None:
@@ -261,11 +261,11 @@ class Walk:
             return
         self.repair = None
         self.index = index
-        pages = [part for part in self.current.parts if part is not Part.WRITING]
-        self._enter(pages[-1] if pages else Part.WRITING, at_end=True)
+        pages = [part for part in self.current.parts if part is not StepPhase.WRITING]
+        self._enter(pages[-1] if pages else StepPhase.WRITING, at_end=True)
 
     def _leave_part(self) -> None:
-        if self.part is Part.DIAGRAM:
+        if self.part is StepPhase.DIAGRAM:
             self.open_ending()
             return
         if self.next_part is not None:
@@ -277,22 +277,22 @@ class Walk:
         else:
             self.open_step(self.index + 1)
 
-    def _enter(self, part: Part, *, at_end: bool = False) -> None:
+    def _enter(self, part: StepPhase, *, at_end: bool = False) -> None:
         self._show(part)  # If a run cannot be played, the learner can still skip this part.
-        self.progress.visit(Place(self.lesson, self.step.name, is_writing=part is Part.WRITING))
-        if part in (Part.RULE, Part.WRITING):
+        self.progress.visit(Place(self.lesson, self.step.name, is_writing=part is StepPhase.WRITING))
+        if part in (StepPhase.RULE, StepPhase.WRITING):
             self.progress.mark_read(self.lesson, self.step)
-        elif part is Part.SHELL:
+        elif part is StepPhase.SHELL:
             self.shell = self.current.shell
             self.is_typing = not at_end  # On the way back, the arrow key must keep its meaning.
-        elif part is Part.STORY:
+        elif part is StepPhase.STORY:
             self.pages = self.current.story_pages
-        elif part is Part.MOVE:
+        elif part is StepPhase.MOVE:
             self.pages = self.current.move_pages(self.move)
         if at_end and self.pages:
             self.at = len(self.pages) - 1
 
-    def _show(self, part: Part) -> None:
+    def _show(self, part: StepPhase) -> None:
         self.part = part
         self.shell = None
         self.is_typing = False

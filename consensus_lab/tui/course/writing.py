@@ -34,7 +34,7 @@ from consensus_lab.tui.board.menus import Pressed
 from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.course.draft import Draft
 from consensus_lab.tui.course.editor import CodeEditor
-from consensus_lab.tui.course.examiner import Examiner, ResultPanel, Verdict, result_panel, without_folder
+from consensus_lab.tui.course.examiner import Examiner, ExerciseResult, ResultPanel, result_panel, without_folder
 from consensus_lab.tui.course.keys import bindings_of, writing_keys
 from consensus_lab.tui.course.layout import side_by_side
 from consensus_lab.tui.course.pages import calls_in_task, step_heading
@@ -174,7 +174,7 @@ class WritingScreen(ExerciseScreen):
         still = walk.current.still
         self.projector = Projector(still.title, Film((still,))) if still else None
         self.flaw: Flaw | None = None  # what has kept the last run from starting
-        self.verdict: Verdict | None = None
+        self.verdict: ExerciseResult | None = None
         self.films = Films()
         self._can_search = can_search(walk.lesson, self.exercise)
         self._judged = self.draft.book  # or its copy without the other steps that are half-written
@@ -360,7 +360,7 @@ class WritingScreen(ExerciseScreen):
             self._judged = self.draft.book.runnable()
         except BadInput as error:
             self.projector = None
-            self._take_verdict(Verdict(self.exercise.name, trouble=str(error)))
+            self._take_verdict(ExerciseResult(self.exercise.name, trouble=str(error)))
             return
         self._hand_in_notice = hand_in_notice(self.draft.file_text)
         self._start_tests()
@@ -387,7 +387,7 @@ class WritingScreen(ExerciseScreen):
         self._flaw_advice = missing_def_advice(self.draft.file_text, self.walk.lesson, self.exercise.name)
         self.action_show("result")
 
-    def _take_verdict(self, verdict: Verdict) -> None:
+    def _take_verdict(self, verdict: ExerciseResult) -> None:
         self.is_testing = False
         self.watch_file()
         if self._is_run_pending:

@@ -45,7 +45,7 @@ class BrokenLog(Exception):
     """The log has violated its guarantees. The message is a sentence for the user."""
 
 
-class Step(NamedTuple):
+class RequestBatch(NamedTuple):
     """Requests of one type from one connection.
 
     A request that opens or resumes a session has no xid (request number). In its frame,
@@ -67,7 +67,7 @@ class Command(NamedTuple):
     wall: int  # the origin's time, in ms
     seen: int  # the last index that had been delivered to the origin
     checksum: int  # the origin's checksum of the log up to that index
-    steps: list[Step]
+    steps: list[RequestBatch]
 
 
 class DeliveredLog:
@@ -94,7 +94,7 @@ class DeliveredLog:
         self._checksums = deque([progress["checksum"]], maxlen=KEPT_CHECKSUMS)
         self._last_numbers = dict(progress["last_numbers"])
 
-    def next_of(self, origin: int, wall: int, steps: list[Step]) -> bytes:
+    def next_of(self, origin: int, wall: int, steps: list[RequestBatch]) -> bytes:
         """Encode the next command of an origin whose last one has been delivered."""
         number = self._last_numbers.get(origin, 0) + 1
         checksum = self._checksums[-1]
@@ -190,7 +190,9 @@ def unpack(data: bytes) -> Command:
         frames_start = ids_start + max(ids_size, 0)
         at = frames_start + max(frames_size, 0)
         ids = _unpack_ids(data[ids_start:frames_start])
-        steps.append(Step(type, connection, session, ids, data[frames_start:at]))
+        steps.append(
+            RequestBatch(type, connection, session, ids, data[frames_start:at])
+        )
     if magic != MAGIC or at != len(data):
         raise ValueError("no command")
     return Command(origin, number, wall, seen, checksum, steps)

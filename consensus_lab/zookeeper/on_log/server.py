@@ -38,7 +38,12 @@ from consensus_lab.zookeeper.core.sessions import (
 )
 from consensus_lab.zookeeper.core.settings import Now, Settings
 from consensus_lab.zookeeper.on_log import commands
-from consensus_lab.zookeeper.on_log.commands import RESUME, Step, frames_of, request_at
+from consensus_lab.zookeeper.on_log.commands import (
+    RESUME,
+    RequestBatch,
+    frames_of,
+    request_at,
+)
 from consensus_lab.zookeeper.on_log.snapshots import Progress, pack_state
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 from consensus_lab.zookeeper.wire.records import ConnectRequest, CreateSessionTxn
@@ -291,7 +296,7 @@ class LogServer(ForwardingServer):
         """
         # A command is a list of steps. A ping belongs to no connection.
         steps = [
-            Step(OpCode.ping, connection=0, session=session)
+            RequestBatch(OpCode.ping, connection=0, session=session)
             for session in self.sessions.heard
         ]
         self.sessions.heard.clear()
@@ -312,7 +317,9 @@ class LogServer(ForwardingServer):
             if context.connection is not None:
                 number = self._connection_numbers.get(context.connection, 0)
             frames = frames_of(context.type, requests)
-            step = Step(context.type, number, context.session, context.ids, frames)
+            step = RequestBatch(
+                context.type, number, context.session, context.ids, frames
+            )
             steps.append(step)
             self._local_steps.append(LocalStep(context, len(requests)))
             if recording.rule_recorder:
@@ -368,7 +375,7 @@ class LogServer(ForwardingServer):
             self.recent.append(self._last_written)
 
     def _apply_step(
-        self, step: Step, sender: Owner, local_step: LocalStep | None, now: Now
+        self, step: RequestBatch, sender: Owner, local_step: LocalStep | None, now: Now
     ) -> None:
         """Carry out one step. `local_step` is None unless its client is here."""
         log_time = self.sessions.time
@@ -403,7 +410,11 @@ class LogServer(ForwardingServer):
             self._prepare_writes(step, connection)
 
     def _open_session(
-        self, step: Step, sender: Owner, connection: Connection, session: Session | None
+        self,
+        step: RequestBatch,
+        sender: Owner,
+        connection: Connection,
+        session: Session | None,
     ) -> None:
         """Give a new session to a connection, or move the existing `session` to it.
 
@@ -435,7 +446,7 @@ class LogServer(ForwardingServer):
             self._chain.final.finish_session(connection, valid=session is not None)
             self._just_opened.append(connection)
 
-    def _answer_syncs(self, step: Step, connection: Connection) -> None:
+    def _answer_syncs(self, step: RequestBatch, connection: Connection) -> None:
         """Answer syncs. The log has ordered them after all acknowledged writes."""
         at = 0
         while at < len(step.frames):
@@ -445,7 +456,7 @@ class LogServer(ForwardingServer):
             self._chain.final.count_answered(connection)
             at = body_end
 
-    def _prepare_writes(self, step: Step, connection: Connection) -> None:
+    def _prepare_writes(self, step: RequestBatch, connection: Connection) -> None:
         """Make transactions of a step's writes, on the fast path where possible."""
         frames = step.frames
         fast_path = self._delivery_fast_paths.get(step.type)

@@ -40,7 +40,7 @@ PUBLIC_SCHEMES = frozenset({"world", "ip", "sasl", "x509"})
 """The schemes of an ACL whose ids may be shown. Any other id may be a secret, such as the hash of a password."""
 
 
-class Piece(NamedTuple):
+class ByteRange(NamedTuple):
     """One piece of a file: its offset, its bytes and their meaning."""
 
     at: int
@@ -59,7 +59,7 @@ MAGIC_SIZE = 4
 """A log and a snapshot each begin with four letters that tell them apart."""
 
 
-def explain(path: Path, asked: Asked) -> Iterator[Piece]:
+def explain(path: Path, asked: Asked) -> Iterator[ByteRange]:
     """Explain every piece of a file. For a file with a server's answers, `asked` holds the client's requests.
 
     Raises BadInput if the file is damaged or of another kind. The readable pieces are yielded before that.
@@ -99,13 +99,13 @@ def _read_file(path: Path) -> bytes:
     return data
 
 
-def _explain_log(data: bytes) -> Iterator[Piece]:
+def _explain_log(data: bytes) -> Iterator[ByteRange]:
     """Explain a transaction log: its header, each whole entry, and whatever follows the last one."""
     end = len(txn_log_format.HEADER)  # where the part that has been explained ends
-    yield Piece(0, data[:end], tr("a transaction log, format 2"))
+    yield ByteRange(0, data[:end], tr("a transaction log, format 2"))
     for entry in txn_log_format.entries(data):
         sentence = transaction(decode_txn(entry.body))
-        yield Piece(entry.start, data[entry.start : entry.end], sentence)
+        yield ByteRange(entry.start, data[entry.start : entry.end], sentence)
         end = entry.end
 
     # A server fills its log with zeros in advance. Any other byte there is from a write that a crash has interrupted.
@@ -113,12 +113,12 @@ def _explain_log(data: bytes) -> Iterator[Piece]:
     has_other_bytes_than_zeros = bool(rest.strip(b"\0"))
     if has_other_bytes_than_zeros:
         sentence = tr("{count:,} bytes of an unfinished transaction, which was never acknowledged", count=len(rest))
-        yield Piece(end, rest[:64], sentence)  # only the first bytes are shown
+        yield ByteRange(end, rest[:64], sentence)  # only the first bytes are shown
     elif rest:
-        yield Piece(end, b"", tr("{count:,} zeros: space for the next transactions", count=len(rest)))
+        yield ByteRange(end, b"", tr("{count:,} zeros: space for the next transactions", count=len(rest)))
 
 
-def _explain_snapshot(data: bytes) -> Iterator[Piece]:
+def _explain_snapshot(data: bytes) -> Iterator[ByteRange]:
     """Explain a snapshot: its header, its sessions, its nodes, and the optional parts at its end.
 
     The sessions and the optional parts are each decoded in one call, which does not report their single offsets. So
@@ -126,16 +126,16 @@ def _explain_snapshot(data: bytes) -> Iterator[Piece]:
     """
     archive = InputArchive(data)
     timeouts, acls = snapshot.read_opening(archive)
-    yield Piece(0, data[: len(snapshot.HEADER)], tr("a snapshot, format 2"))
+    yield ByteRange(0, data[: len(snapshot.HEADER)], tr("a snapshot, format 2"))
     for session_id, timeout in timeouts.items():
         sentence = tr("session {id}, with a timeout of {timeout} ms", id=hexadecimal(session_id), timeout=timeout)
-        yield Piece(archive.at, b"", sentence)
+        yield ByteRange(archive.at, b"", sentence)
 
     offset = archive.at  # where the next node begins
     for node in snapshot.read_nodes(archive):
         # A node has only the number of its ACL. OPEN_ID stands for the ACL that allows everybody everything.
         acl = None if node.acl == OPEN_ID else acls.get(node.acl)
-        yield Piece(offset, data[offset : archive.at], _describe_node(node, acl))
+        yield ByteRange(offset, data[offset : archive.at], _describe_node(node, acl))
         offset = archive.at
 
     digest, last_zxid = snapshot.read_closing(archive)
@@ -145,9 +145,9 @@ def _explain_snapshot(data: bytes) -> Iterator[Piece]:
             zxid=zxid_text(digest.zxid),
             digest=hexadecimal(digest.value),
         )
-        yield Piece(offset, b"", sentence)
+        yield ByteRange(offset, b"", sentence)
     if last_zxid is not None:
-        yield Piece(offset, b"", tr("the last transaction in it is zxid {zxid}", zxid=zxid_text(last_zxid)))
+        yield ByteRange(offset, b"", tr("the last transaction in it is zxid {zxid}", zxid=zxid_text(last_zxid)))
 
 
 def _describe_node(node: snapshot.Node, acl: Sequence[r.ACL] | None) -> str:
@@ -205,7 +205,7 @@ def is_stream(data: bytes) -> bool:
     return first_length in CONNECT_REQUEST_SIZES or first_length in CONNECT_RESPONSE_SIZES
 
 
-def explain_stream(data: bytes, asked: Asked) -> Iterator[Piece]:
+def explain_stream(data: bytes, asked: Asked) -> Iterator[ByteRange]:
     """Explain each whole frame that a client or a server has sent. Raises JuteError.
 
     A client's requests are added to `asked`, so that a later call can decode the server's answers to them.
@@ -227,7 +227,7 @@ def explain_stream(data: bytes, asked: Asked) -> Iterator[Piece]:
             sentence = _describe_connect_request(body) if is_first else _describe_request(body, asked)
         else:
             sentence = _describe_connect_response(body) if is_first else _describe_answer(frame, asked)
-        yield Piece(offset, frame, sentence)
+        yield ByteRange(offset, frame, sentence)
         offset += len(frame)
 
 

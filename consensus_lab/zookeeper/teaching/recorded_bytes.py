@@ -23,7 +23,7 @@ from consensus_lab.site.sources import SOURCES, BuildFailed, cache_by_language
 from consensus_lab.user_code.user_modules import load_module
 from consensus_lab.zookeeper.connect import connect
 from consensus_lab.zookeeper.serve.background import BackgroundServer, serving, serving_together
-from consensus_lab.zookeeper.teaching.explained import Asked, Piece, explain
+from consensus_lab.zookeeper.teaching.explained import Asked, ByteRange, explain
 
 SCRIPTS = SOURCES / "lessons"
 SMALL_FILES = ("preAllocSize=1", "snapCount=1000")
@@ -168,7 +168,7 @@ async def _run_script(script: ModuleType, servers: list[BackgroundServer]) -> tu
     return relay.traffic, snapshot_file
 
 
-def _html_row(piece: Piece) -> str:
+def _html_row(piece: ByteRange) -> str:
     """The HTML for one piece: its offset, its meaning, and its bytes in groups of four."""
     hex_dump = f"<code>{piece.data.hex(' ', -4)}</code>" if piece.data else ""
     return f"<div><dt>{piece.at}</dt><dd>{escape(piece.sentence)}{hex_dump}</dd></div>"

@@ -25,7 +25,7 @@ from consensus_lab.site.book.steps import unfold_steps
 from consensus_lab.site.workbench.step_html import ending_html
 from consensus_lab.tui.course.pages import diagram_page
 from consensus_lab.tui.course.progress import Place, Progress
-from consensus_lab.tui.course.walk import Part, Walk
+from consensus_lab.tui.course.walk import StepPhase, Walk
 
 ZAB = find_lesson("06_zab")
 ARROWS = steps_of(ZAB).diagram.arrow
@@ -138,8 +138,8 @@ def in_an_empty_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 def at_the_diagram() -> Walk:
     walk = Walk(Place(ZAB), Progress(Preferences()))
     walk.open_step(len(walk.unit.main) - 1)
-    while walk.part is not Part.DIAGRAM:
-        assert walk.part is not Part.ENDING
+    while walk.part is not StepPhase.DIAGRAM:
+        assert walk.part is not StepPhase.ENDING
         walk.skip()
     return walk
 
@@ -147,12 +147,12 @@ def at_the_diagram() -> Walk:
 def test_the_terminal_shows_the_diagram_between_the_last_step_and_the_choices():
     walk = at_the_diagram()
     walk.forward()
-    assert walk.part is Part.ENDING
+    assert walk.part is StepPhase.ENDING
     walk.back()
-    assert walk.part is Part.DIAGRAM
+    assert walk.part is StepPhase.DIAGRAM
     walk.back()
     assert walk.step == walk.unit.main[-1].step
-    assert walk.part is Part.RULE
+    assert walk.part is StepPhase.RULE
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consensus_lab.course.steps.files import Step, Steps, steps_of
+from consensus_lab.course.steps.files import CourseStep, Steps, steps_of
 from consensus_lab.course.steps.replay import replay
 from consensus_lab.course.turns.checking import store_missing_runs
 from consensus_lab.course.turns.file_format import FORMAT, NEWEST_FORMAT
@@ -95,5 +95,5 @@ def test_a_file_that_this_release_cannot_read_says_why(lesson: Lesson, file: str
 def test_the_teachers_manual_has_every_key(folder: str):
     manual = (Path(__file__).parents[3] / "site" / folder / "own-lessons.md").read_text("utf-8")
     documented = re.findall(r"(?m)^\| `(\w+)`", manual) + re.findall(r"`\[\[(\w+)\]\]`", manual)
-    keys = {field.name for cls in (Steps, Step, Turn, Move) for field in fields(cls)}
+    keys = {field.name for cls in (Steps, CourseStep, Turn, Move) for field in fields(cls)}
     assert set(documented) == keys - {"file", "core"}  # `core` has no effect, and is only in files of 0.7.0.

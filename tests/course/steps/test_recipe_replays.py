@@ -8,7 +8,7 @@ from consensus_lab.board.deck import deck_of
 from consensus_lab.check.explore import explore
 from consensus_lab.check.verdict import Falsified
 from consensus_lab.course.steps.checking import problems_of
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.replay import replay, story_of
 from consensus_lab.grading.lessons import lessons
 from consensus_lab.plugins.catalogue import make_cast
@@ -45,12 +45,14 @@ def lock_replay(folder, *lines):
     story = folder / "story.txt"
     story.write_text(LOST_REPLY, encoding="utf-8")
     method = "\n    ".join(["async def stand_in_line(self):", *lines])
-    return replay(LOCKS, Step("trial", story=str(story), exercise="Mine", goal=GOAL), file_with(folder, "Lock", method))
+    return replay(
+        LOCKS, CourseStep("trial", story=str(story), exercise="Mine", goal=GOAL), file_with(folder, "Lock", method)
+    )
 
 
 def part_replay(folder, story, body):
     return replay(
-        LOCKS, Step("trial", story=f"zookeeper/{story}", exercise="Mine"), file_with(folder, "DataTree", body)
+        LOCKS, CourseStep("trial", story=f"zookeeper/{story}", exercise="Mine"), file_with(folder, "DataTree", body)
     )
 
 
@@ -99,7 +101,7 @@ def test_no_word_says_that_a_node_is_deleted_which_a_faulty_tree_keeps(tmp_path)
 
 
 def test_the_check_refuses_commands_to_a_client_that_runs_the_learners_recipe():
-    step = Step("trial", replay="zookeeper/rights", exercise="SturdyLock")
+    step = CourseStep("trial", replay="zookeeper/rights", exercise="SturdyLock")
     (problem,) = problems_of(LOCKS, step, searches=False)
     assert "gives commands to c1, c2, which would also run SturdyLock" in problem
 

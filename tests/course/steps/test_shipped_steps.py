@@ -18,7 +18,7 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.language.sentences import translated
 from consensus_lab.plugins.descriptor import built_in
 from consensus_lab.scenarios.releases import current_release
-from consensus_lab.tui.course.examiner import Verdict, result_panel
+from consensus_lab.tui.course.examiner import ExerciseResult, result_panel
 from tests.course.steps.first_screen import ROWS_FOR_THE_CAUSE, STARTING_RULES, missing_on_screen
 
 STEPS = {f"{lesson.short}/{step.name}": (lesson, step) for lesson in lessons() for step in steps_of(lesson).all}
@@ -36,7 +36,7 @@ TELLTALE_WORDS = {
 def grade_and_check_the_first_screen(book, only, **options):
     """Grade a starting rule. The cause of its failure must be in sight in a window of 100x30."""
     report = grade(book, only=only, **{**options, "explain": True})
-    verdict = Verdict(only, report)
+    verdict = ExerciseResult(only, report)
     panel = result_panel(verdict, book, 100)
     assert panel.rows_of_cause <= ROWS_FOR_THE_CAUSE, panel.sheet.plain()
     in_sight = panel.sheet.plain().splitlines()[: panel.rows_of_cause]

@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.course.steps.earlier_work import filled_in
 from consensus_lab.course.steps.methods import with_method
 from consensus_lab.course.work.assignments import Assignment
-from consensus_lab.course.work.merging import Copy, Verdict, merged
+from consensus_lab.course.work.merging import Copy, StoredResult, merged
 from consensus_lab.course.work.packs import ANSWERS, pack
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.site.browser.grading.folders import merged_with, unpacked
@@ -23,7 +23,7 @@ STAGES = [stage.name for stage in PROJECT.required]
 
 
 def project(name, passed, once_passed=0):
-    verdicts = dict.fromkeys(STAGES[:passed], Verdict(True, 10))
+    verdicts = dict.fromkeys(STAGES[:passed], StoredResult(True, 10))
     files = {ANSWERS: f"import parts  # {name}\n", "parts.py": f"# {name}\n"}
     return Copy(files, verdicts, frozenset(STAGES[: max(passed, once_passed)]))
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from consensus_lab.course.work.ancestry import fingerprint
-from consensus_lab.course.work.merging import Copy, Merged, Verdict, merged
+from consensus_lab.course.work.merging import Copy, Merged, StoredResult, merged
 from consensus_lab.course.work.packs import ANSWERS
 from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.stories.questions import choices_in, with_choices
@@ -18,7 +18,7 @@ FORECAST = "Forecast"
 GAMES = "BlockingAdversary"
 
 
-def copy_with(exercise: str, choices: Mapping[str, str], verdict: Verdict | None = None) -> Copy:
+def copy_with(exercise: str, choices: Mapping[str, str], verdict: StoredResult | None = None) -> Copy:
     text = with_choices(LESSON.read(ANSWERS), LESSON.exercise_named(exercise), choices)
     return Copy({ANSWERS: text}, {exercise: verdict} if verdict else {})
 
@@ -50,8 +50,8 @@ def test_a_game_that_was_not_begun_or_was_played_less_far_gives_way() -> None:
 
 @pytest.mark.parametrize(("their_points", "choice", "place_of_other"), [(1, "ours", "THEIRS"), (2, "theirs", "OURS")])
 def test_the_points_decide_between_two_answers_to_a_story(their_points: int, choice: str, place_of_other: str) -> None:
-    ours = copy_with(FORECAST, {"both": "ours", "one": "a"}, Verdict(False, 1))
-    theirs = copy_with(FORECAST, {"both": "theirs", "two": "b"}, Verdict(False, their_points))
+    ours = copy_with(FORECAST, {"both": "ours", "one": "a"}, StoredResult(False, 1))
+    theirs = copy_with(FORECAST, {"both": "theirs", "two": "b"}, StoredResult(False, their_points))
     result = merged(LESSON, (), ours, theirs)
     assert choices_of(result.files, FORECAST) == {"both": [choice], "one": ["a"], "two": ["b"]}
     assert [*result.stayed, *result.replaced] == [FORECAST]
@@ -59,7 +59,7 @@ def test_the_points_decide_between_two_answers_to_a_story(their_points: int, cho
 
 
 def test_a_version_that_has_passed_is_not_edited() -> None:
-    passed = copy_with(FORECAST, {"one": "a"}, Verdict(True, 6))
+    passed = copy_with(FORECAST, {"one": "a"}, StoredResult(True, 6))
     other = copy_with(FORECAST, {"a story of an earlier release": "b"})
     assert merged(LESSON, (), passed, other).files == passed.files
     assert choices_of(merged(LESSON, (), other, passed).files, FORECAST) == {"one": ["a"]}

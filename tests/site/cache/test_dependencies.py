@@ -11,7 +11,7 @@ import pytest
 
 from consensus_lab.site.cache.inputs import Group, input_files, read_inputs
 from consensus_lab.site.cache.parts import Parts, groups_of, is_cacheable, own_files_of
-from consensus_lab.site.cache.store import Part, Product
+from consensus_lab.site.cache.store import CacheKey, Product
 from consensus_lab.site.edition import Edition
 from consensus_lab.site.publishing.contents import Contents
 from consensus_lab.site.sources import SOURCES
@@ -19,7 +19,7 @@ from tests.conftest import REPO
 
 pytestmark = pytest.mark.long
 
-STORY = Part("en", Product.FILES, ("ping/answered",), "trace")
+STORY = CacheKey("en", Product.FILES, ("ping/answered",), "trace")
 WATCHED = """
 import json, os, sys
 
@@ -40,7 +40,7 @@ print(json.dumps(results))
 all the parts of one process must be allowed the same groups of files."""
 
 
-def some_parts(product: Product, *, of_stories: bool, all_of_them: bool) -> list[Part]:
+def some_parts(product: Product, *, of_stories: bool, all_of_them: bool) -> list[CacheKey]:
     """All of the course's parts, or one of each kind, since the kind decides which code makes a part."""
     candidates = [part for part in Edition(Contents()).parts if part.product is product and is_cacheable(part)]
     parts = [part for part in candidates if bool(own_files_of(part)) == of_stories]
@@ -118,8 +118,8 @@ def test_an_installed_protocol_is_an_input(tmp_path, monkeypatch):
 
 def test_a_subjects_marker_is_cached_only_if_its_descriptor_allows_that():
     """All parts of a recorded run must come from one recording, or they would show different session ids."""
-    assert not is_cacheable(Part("en", Product.TEXT, ("znodes", "answers"), "recorded"))
-    assert is_cacheable(Part("en", Product.FILES, (), "cluster"))
+    assert not is_cacheable(CacheKey("en", Product.TEXT, ("znodes", "answers"), "recorded"))
+    assert is_cacheable(CacheKey("en", Product.FILES, (), "cluster"))
 
 
 def test_a_story_counts_even_if_a_symbolic_link_leads_to_it(tmp_path, monkeypatch):

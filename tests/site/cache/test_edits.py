@@ -9,7 +9,7 @@ import pytest
 from consensus_lab.site.cache import backlog
 from consensus_lab.site.cache.inputs import read_inputs
 from consensus_lab.site.cache.parts import Parts
-from consensus_lab.site.cache.store import Made, Part, Product
+from consensus_lab.site.cache.store import CacheKey, Made, Product
 from consensus_lab.site.publishing.contents import Contents
 from tests.patience import until
 from tests.site.cache.checkout import PAGE_NAME, PING, Checkout
@@ -145,7 +145,7 @@ def test_a_build_that_is_killed_leaves_no_worker_and_a_usable_cache(tmp_path):
 
 # -- the store ---------------------------------------------------------------------------------------------------------
 
-PART = Part("en", Product.TEXT, ("ping",), "invariants")
+PART = CacheKey("en", Product.TEXT, ("ping",), "invariants")
 
 
 @pytest.fixture

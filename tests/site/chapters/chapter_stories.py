@@ -3,7 +3,7 @@
 import re
 from functools import cache
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.site.sources import SOURCES
 from consensus_lab.site.workbench.step_markers import step_in_marker
 
@@ -14,7 +14,7 @@ def _markers_in(page: str) -> list[re.Match[str]]:
     return list(MARKER.finditer((SOURCES / "pages" / f"{page}.md").read_text("utf-8")))
 
 
-def _step_of(marker: re.Match[str]) -> Step:
+def _step_of(marker: re.Match[str]) -> CourseStep:
     _, step = step_in_marker(marker["first"], marker["second"])
     return step
 

@@ -6,7 +6,7 @@ a lesson. test_own_zookeeper.py has the end of the path.
 
 import pytest
 
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import starting_method
 from consensus_lab.course.steps.own_rules import own_boards
 from consensus_lab.course.turns.files import load_turn
@@ -33,7 +33,7 @@ def answer_the_story(card: StepOnPage) -> None:
         card.click("button.tp-answer")
 
 
-def take_the_turn(card: StepOnPage, step: Step, *, errs: bool) -> None:
+def take_the_turn(card: StepOnPage, step: CourseStep, *, errs: bool) -> None:
     if step.story:
         card.click(".step-story .step-onward")
     card.find(".step-viewpoint svg")
@@ -44,7 +44,7 @@ def take_the_turn(card: StepOnPage, step: Step, *, errs: bool) -> None:
     assert card.move(turn.protocols_move.name).startswith("✓")
 
 
-def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) -> None:
+def write_the_rule(card: StepOnPage, lesson: Lesson, step: CourseStep, *, errs: bool) -> None:
     if step.story or step.turn:
         card.click(".step-onward")
     assert card.text == starting_method(lesson, step).rstrip()
@@ -65,7 +65,7 @@ def write_the_rule(card: StepOnPage, lesson: Lesson, step: Step, *, errs: bool) 
         assert not card.out_of_sight("code-editor", VERDICT)
 
 
-def take_the_step(browser, lesson: Lesson, step: Step, *, errs: bool) -> None:
+def take_the_step(browser, lesson: Lesson, step: CourseStep, *, errs: bool) -> None:
     card = StepOnPage(browser, step.name)
     main = steps_of(lesson).main
     assert card.numbers(".step-place") == [main.index(step) + 1, len(main)]

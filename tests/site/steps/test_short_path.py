@@ -3,7 +3,7 @@
 import pytest
 from selenium.webdriver.common.keys import Keys
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.units import unit_named
 from tests.site.conftest import drain, look
 from tests.site.steps.learner import LAPTOP, Place, StepOnPage
@@ -19,7 +19,7 @@ PASTE_INTO_SHELL = """
 """
 
 
-def try_the_shell(card: StepOnPage, step: Step) -> None:
+def try_the_shell(card: StepOnPage, step: CourseStep) -> None:
     assert "znodes" in card.read(".shell-welcome")
     card.press("create /app hello world\n")
     assert "needs quotes" in card.read(".shell-refused")

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.tour import tour_stops
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.path import path_units
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.site.sources import SOURCES
@@ -45,7 +45,7 @@ def turn_of(opened: OpenStep, *, is_on_site: bool) -> Iterator[Passage]:
     yield Passage(f"{turn.outcome(right).verdict} {turn.outcome(right).why}", 1)
 
 
-def task_of(lesson: Lesson, step: Step) -> Passage:
+def task_of(lesson: Lesson, step: CourseStep) -> Passage:
     return Passage(Handout(lesson, step.exercise_in(lesson)).task, action="rule")
 
 
@@ -66,7 +66,7 @@ def in_the_terminal(lesson: Lesson) -> Iterator[Passage]:
     yield Passage(steps_of(lesson).ending, 1, "run")
 
 
-def step_on_the_site(lesson: Lesson, step: Step) -> Iterator[Passage]:
+def step_on_the_site(lesson: Lesson, step: CourseStep) -> Iterator[Passage]:
     opened = OpenStep(step)
     if step.story:
         for slide, kind in opened.story_pages:

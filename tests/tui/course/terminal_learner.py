@@ -6,7 +6,7 @@ import signal
 import sys
 from pathlib import Path
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.steps.methods import method_in
 from consensus_lab.course.steps.units import unit_of
 from consensus_lab.course.turns.files import load_turn
@@ -69,7 +69,7 @@ def watch(learner: Learner, page_count: int) -> None:
             learner.terminal.keys("1", "Enter")  # The digit means nothing unless the page has a question.
 
 
-def try_the_shell(learner: Learner, step: Step) -> None:
+def try_the_shell(learner: Learner, step: CourseStep) -> None:
     learner.sees("On the server")
     learner.terminal.keys("-l", "get /quiet")  # Outside the shell, several of these letters are commands.
     learner.press("Enter", "Node does not exist")
@@ -80,7 +80,7 @@ def try_the_shell(learner: Learner, step: Step) -> None:
     learner.terminal.keys("Enter")
 
 
-def take_the_turn(learner: Learner, step: Step) -> None:
+def take_the_turn(learner: Learner, step: CourseStep) -> None:
     turn = PlayedTurn(load_turn(step.turn))
     indexes = range(len(turn.moves))
     wrong = next(index for index in indexes if turn.outcome(index).is_harmful)
@@ -100,7 +100,7 @@ def predict(learner: Learner, stories: tuple[Story, ...]) -> None:
         learner.terminal.keys("Enter")
 
 
-def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
+def write_the_rule(learner: Learner, lesson: Lesson, step: CourseStep, is_thorough: bool) -> None:
     learner.sees("Ctrl-R:", str(Path(lesson.name, "exercise.py")))
     if is_thorough:
         learner.press("C-r", "✗ Your rule")
@@ -118,7 +118,7 @@ def write_the_rule(learner: Learner, lesson: Lesson, step: Step, is_thorough: bo
     learner.terminal.keys("Enter")
 
 
-def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
+def take_the_step(learner: Learner, lesson: Lesson, step: CourseStep, is_thorough: bool) -> None:
     steps = [each.step for each in unit_of(lesson, step.name).main]
     learner.sees(step.title, f"step {steps.index(step) + 1} of {len(steps)}")
     if step.situation:
@@ -140,7 +140,7 @@ def take_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: boo
     finish_the_step(learner, lesson, step, is_thorough)
 
 
-def finish_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: bool) -> None:
+def finish_the_step(learner: Learner, lesson: Lesson, step: CourseStep, is_thorough: bool) -> None:
     if step.rule and not is_rule_last(step, lesson):
         read_the_rule(learner, step)
     if has_rule(step, lesson):
@@ -151,6 +151,6 @@ def finish_the_step(learner: Learner, lesson: Lesson, step: Step, is_thorough: b
         read_the_rule(learner, step)
 
 
-def read_the_rule(learner: Learner, step: Step) -> None:
+def read_the_rule(learner: Learner, step: CourseStep) -> None:
     learner.sees("The rule", step.rule.replace("*", "").replace("`", ""))
     learner.terminal.keys("Enter")

@@ -11,7 +11,7 @@ from contextlib import closing
 import pytest
 
 from consensus_lab.board.tour import tour_stops
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.own_rules import board_for
 from consensus_lab.course.steps.path import path_lessons, path_units
 from consensus_lab.course.steps.units import unit_named
@@ -39,7 +39,7 @@ def take_the_tour(learner: Learner) -> None:
     learner.press("Enter", "Enter: begin the steps")
 
 
-def take_the_lesson(learner: Learner, lesson: Lesson, *, is_thorough: bool, is_whole: bool) -> list[Step]:
+def take_the_lesson(learner: Learner, lesson: Lesson, *, is_thorough: bool, is_whole: bool) -> list[CourseStep]:
     """Go to a lesson's ending, either through all of its steps or only as far as its first rule. Return those steps."""
     steps = list(steps_of(lesson).main)
     first_rule = next(index for index, step in enumerate(steps) if has_rule(step, lesson))

@@ -24,7 +24,7 @@ from consensus_lab.tui.course.panels import Handout, Projector
 from consensus_lab.tui.course.progress import Place, Progress, learners_units
 from consensus_lab.tui.course.prose import prose
 from consensus_lab.tui.course.replayer import Film
-from consensus_lab.tui.course.walk import Part, Walk
+from consensus_lab.tui.course.walk import StepPhase, Walk
 from tests.language.sentences.untranslated import english_phrases
 from tests.shipped_lessons import copy_lesson
 
@@ -43,11 +43,11 @@ def letters(text: str) -> str:
 def every_page(walk: Walk) -> Iterator[None]:
     """Stop at each page of the present step, with the runs of all of its moves."""
     index = walk.index
-    while walk.index == index and walk.part not in (Part.WRITING, Part.ENDING):
+    while walk.index == index and walk.part not in (StepPhase.WRITING, StepPhase.ENDING):
         yield
         if walk.awaits_answer:
             walk.choose(0)
-        elif walk.part is Part.TURN or walk.shows_verdict:
+        elif walk.part is StepPhase.TURN or walk.shows_verdict:
             untried = [move for move in range(len(walk.current.turn.moves)) if move not in walk.current.tried]
             if untried:
                 walk.choose(untried[0])
@@ -60,7 +60,7 @@ def every_page(walk: Walk) -> Iterator[None]:
 def texts_of(walk: Walk) -> list[str]:
     """What the learner must be able to read on the page in sight."""
     page = walk.page
-    if walk.part is Part.TURN:
+    if walk.part is StepPhase.TURN:
         return [walk.current.turn.slide.sentence, *(translated(move.text) for move in walk.current.turn.moves)]
     if walk.shell:
         return [walk.shell.suggestion]
@@ -68,7 +68,7 @@ def texts_of(walk: Walk) -> list[str]:
         outcome = walk.current.turn.outcome(walk.move)
         return [outcome.verdict, outcome.why]
     if page is None:
-        text = in_paragraphs(walk.step.situation if walk.part is Part.SITUATION else walk.step.rule)
+        text = in_paragraphs(walk.step.situation if walk.part is StepPhase.SITUATION else walk.step.rule)
         return re.split(r"(?m)^- |^```.*", text)
     if page.words == "question":
         return [page.slide.question.question, *page.slide.question.answers]
@@ -101,13 +101,13 @@ def test_every_page_fits_80_by_24_or_says_that_it_scrolls(language: str, unit: U
                 shown = all_that_can_be_seen(step_page(walk, 80, 24))
                 for text in texts_of(walk):
                     assert letters(text) in letters(shown), (step.name, shown)
-                if language == "zh" and (walk.page or walk.part is Part.TURN):  # The other pages may show code.
+                if language == "zh" and (walk.page or walk.part is StepPhase.TURN):  # The other pages may show code.
                     assert not english_phrases(shown), step.name
 
 
 def test_a_story_that_ends_blocked_says_so_once():
     walk = walk_at("blocking")
-    pages = [step_page(walk, 80, 24).plain() for _ in every_page(walk) if walk.part is Part.STORY]
+    pages = [step_page(walk, 80, 24).plain() for _ in every_page(walk) if walk.part is StepPhase.STORY]
     (last_round,) = (page for page in pages if "Both keep asking, and nobody answers." in page)
     assert "Blocked:" not in last_round
 
@@ -121,11 +121,11 @@ def test_the_board_beside_the_editor_says_who_is_blocked():
 
 def test_the_rule_and_the_verdicts_stay_covered_until_the_turn_is_answered_or_skipped():
     walk = walk_at("in-doubt")
-    while walk.part is not Part.TURN:
+    while walk.part is not StepPhase.TURN:
         assert walk.page is None or walk.page.words != "question", "the turn replaces the story's own question"
         walk.forward()
     walk.forward()
-    assert walk.part is Part.TURN
+    assert walk.part is StepPhase.TURN
     assert not {"✓", "✗"} & set(step_page(walk, 80, 24).plain().rpartition(" 1  ")[2])
     assert walk.progress.statuses([LessonStep(LESSON, walk.step)]) == ["new"]
     walk.skip()
@@ -145,11 +145,11 @@ def test_a_step_without_a_turn_waits_for_the_answer_to_the_question_of_its_story
 def test_everything_can_be_skipped_and_the_way_back_reaches_every_step():
     main = steps_of(LESSON).main
     walk = walk_at(main[0].name)
-    while walk.part is not Part.ENDING:
+    while walk.part is not StepPhase.ENDING:
         walk.skip()
     assert set(walk.progress.statuses(walk.unit.main)) == {"read"}
     visited = []
-    while walk.part is not Part.CONTENTS:
+    while walk.part is not StepPhase.CONTENTS:
         walk.back()
         visited.append(walk.step)
     assert tuple(dict.fromkeys(visited)) == main[::-1]

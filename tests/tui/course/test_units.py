@@ -23,7 +23,7 @@ from consensus_lab.tui.course.ending import Ending
 from consensus_lab.tui.course.entries import path_map, place_named
 from consensus_lab.tui.course.progress import ENDING, Place, Progress
 from consensus_lab.tui.course.shell import Shell
-from consensus_lab.tui.course.walk import Part, Walk
+from consensus_lab.tui.course.walk import StepPhase, Walk
 from consensus_lab.tui.opening import open_session
 from tests.course.steps.own_lesson import invoke
 from tests.tui.screens import on_screen, running, screen_text, typed
@@ -118,7 +118,7 @@ def test_an_ending_offers_only_what_runs_its_rules(progress: Progress, name: str
 
 def test_a_rule_does_not_give_away_its_prediction(progress: Progress):
     walk = Walk(Place(find_lesson("ensemble"), "predict-a-quorum"), progress)
-    for move, part in ((walk.forward, Part.WRITING), (walk.skip, Part.RULE), (walk.back, Part.WRITING)):
+    for move, part in ((walk.forward, StepPhase.WRITING), (walk.skip, StepPhase.RULE), (walk.back, StepPhase.WRITING)):
         move()
         assert walk.part is part
 

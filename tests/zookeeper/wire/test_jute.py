@@ -16,6 +16,7 @@ from consensus_lab.zookeeper.wire.jute import (
     InputArchive,
     JuteError,
     OutputArchive,
+    Vector,
     decode,
     encode,
     text_of,
@@ -39,7 +40,7 @@ def values(kind: Any) -> st.SearchStrategy[Any]:
     if get_origin(kind) in (Union, UnionType):
         (inner,) = (option for option in get_args(kind) if option is not NoneType)
         return st.none() | values(inner)
-    if get_origin(kind) is jute.Vector:
+    if get_origin(kind) is Vector:
         return st.lists(values(get_args(kind)[0]), max_size=4).map(tuple)
     name = getattr(kind, "__metadata__", ("record",))[0]
     if name == "record":

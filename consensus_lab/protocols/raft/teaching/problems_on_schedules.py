@@ -27,7 +27,7 @@ from consensus_lab.protocols.raft.teaching.problems import log_text, start_run
 SERVERS = ("s1", "s2", "s3")
 
 
-class Step(NamedTuple):
+class ElectionEvent(NamedTuple):
     """A candidate's request reaches a voter. Without a voter, its timer fires."""
 
     candidate: str
@@ -40,7 +40,7 @@ class Step(NamedTuple):
         return tr(sentence, node=self.candidate, voter=self.voter)
 
 
-def _play(run: Run, step: Step) -> None:
+def _play(run: Run, step: ElectionEvent) -> None:
     candidate, voter = step
     if not voter:
         run.do(f"fire {candidate} ElectionTimeout")
@@ -65,15 +65,15 @@ def _ending(run: Run) -> str:
 
 def _start(logs: list[str], first_candidate: str) -> Run:
     run = start_run(logs)
-    _play(run, Step(first_candidate))
+    _play(run, ElectionEvent(first_candidate))
     return run
 
 
-def _endings(start: Run, steps: Mapping[str, Step]) -> dict[str, str]:
+def _endings(start: Run, steps: Mapping[str, ElectionEvent]) -> dict[str, str]:
     """Return the ending of each schedule that takes all steps."""
 
-    def may_follow(step: Step, earlier_steps: list[Step]) -> bool:
-        timer = Step(step.candidate)
+    def may_follow(step: ElectionEvent, earlier_steps: list[ElectionEvent]) -> bool:
+        timer = ElectionEvent(step.candidate)
         must_wait = step != timer and timer in steps.values()
         return not must_wait or timer in earlier_steps
 
@@ -93,7 +93,7 @@ def _draw_logs(rng: ProblemRandom) -> list[str]:
     return rng.choices(possible_logs, k=3)
 
 
-def _draw_steps(rng: ProblemRandom) -> list[Step]:
+def _draw_steps(rng: ProblemRandom) -> list[ElectionEvent]:
     """Each server stands for election, and one of its requests arrives.
 
     The result lists one election after the other, without the first timer.
@@ -101,7 +101,7 @@ def _draw_steps(rng: ProblemRandom) -> list[Step]:
     steps = []
     for candidate in rng.sample(SERVERS, 3):
         voter = rng.choice([server for server in SERVERS if server != candidate])
-        steps += [Step(candidate), Step(candidate, voter)]
+        steps += [ElectionEvent(candidate), ElectionEvent(candidate, voter)]
     return steps[1:]
 
 
@@ -165,7 +165,7 @@ def _situation(logs: list[str], first_candidate: str) -> str:
     )
 
 
-def _mistakes(steps: Mapping[str, Step]) -> dict[str, list[str]]:
+def _mistakes(steps: Mapping[str, ElectionEvent]) -> dict[str, list[str]]:
     """Return each misconception, with the schedules that it would write."""
     letters = "".join(steps)  # in the order of `_draw_steps`
     first, second, third = letters[:1], letters[1:3], letters[3:]
@@ -174,7 +174,7 @@ def _mistakes(steps: Mapping[str, Step]) -> dict[str, list[str]]:
 
 
 def _play_and_explain(
-    run: Run, schedule: str, steps: Mapping[str, Step]
+    run: Run, schedule: str, steps: Mapping[str, ElectionEvent]
 ) -> tuple[str, set[str]]:
     """Play a schedule. Return what each step does, and the branches of the vote."""
     sentences = []
@@ -197,7 +197,7 @@ def _play_and_explain(
     return joined(sentences), branches
 
 
-def _explain_vote(run: Run, step: Step) -> tuple[str, str]:
+def _explain_vote(run: Run, step: ElectionEvent) -> tuple[str, str]:
     """Say how the voter has just answered. Return the rule's branch, and a sentence."""
     voter = run[step.voter]
     request: RequestVote = run.received(step.voter)[-1]

@@ -12,6 +12,7 @@ from itertools import cycle
 
 from consensus_lab.check.fuzz.nodes import Delivery
 from consensus_lab.check.fuzz.plots import Director, Wait
+from consensus_lab.check.fuzz.simulation import DatagramRun
 from consensus_lab.kernel import Address, Decide
 from consensus_lab.protocols.single_decree.invariants import proposed_values
 from consensus_lab.protocols.single_decree.messages import Propose
@@ -28,7 +29,7 @@ from consensus_lab.sim import Duplicate
 HOPS_TO_THE_END = 8
 """So many hops are enough for an attempt to end in a decision."""
 MOST_TRIES = 4
-"""An attempt that dies down, as it does if its ballot is too low, gets so many tries."""
+"""An attempt gets so many tries if it dies down, as one with a low ballot does."""
 MOST_EVENTS = 1_000
 """A plot delivers nothing more after so many events."""
 
@@ -45,6 +46,7 @@ class Attempts:
     """Plays one script. `loses` adds losses and duplicates, and `crashes` restarts."""
 
     def __init__(self, world: Director, *, loses: bool, crashes: bool) -> None:
+        assert isinstance(world.run, DatagramRun), "only datagrams can be intercepted"
         self.world = world
         self.run = world.run
         self.loses = loses
@@ -129,7 +131,7 @@ class Attempts:
         return attempt
 
     def wake(self, server: Address, *, proposes: bool) -> list[Delivery]:
-        """Submit a proposal or fire timers until a server sends. Return what it sends."""
+        """Propose or fire timers until a server sends something, and return that."""
         sent = self.propose(server) if proposes else []
         for _ in range(MOST_TRIES):
             if not sent and self.run.fire_next_timer(server):

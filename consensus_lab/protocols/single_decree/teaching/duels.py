@@ -51,7 +51,7 @@ class SteadyNetwork:
             return 0
         kind = type(choice.message)
         if kind not in self._is_quick:
-            # A slow first reply leaves the widest gap for a rival's quick first request.
+            # A slow first reply leaves the widest gap for a rival's quick request.
             fixed_speeds = {0: True, 1: False}
             by_chance = self._stream.below(2) == 1
             self._is_quick[kind] = fixed_speeds.get(len(self._is_quick), by_chance)
@@ -67,7 +67,7 @@ def duel_in(cast: Cast, seed: int) -> list[Pick] | None:
     first_repeat = cast.service.retry * SECOND
     network = SteadyNetwork(cast, seed)
     world = World.of(cast)
-    picks = []
+    picks: list[Pick] = []
     messages = 0
     while not world.decisions and len(picks) < 10 * MOST_MESSAGES:
         pick = network.pick(world)

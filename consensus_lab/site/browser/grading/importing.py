@@ -6,9 +6,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from consensus_lab.course.steps.files import Step
+from consensus_lab.course.steps.files import CourseStep
 from consensus_lab.course.work.exports import ancestors_in, write_files
-from consensus_lab.course.work.merging import Copy, Verdict, merged
+from consensus_lab.course.work.merging import Copy, StoredResult, merged
 from consensus_lab.course.work.moving_answers import Texts, is_tested_alike
 from consensus_lab.course.work.packs import ANSWERS
 from consensus_lab.grading.lessons import Exercise, Lesson
@@ -58,7 +58,7 @@ def merged_record(facts: Json, ours: Json, theirs: Json) -> Json:
         if "folder" in theirs:
             write_files({name: b64decode(data) for name, data in theirs["folder"].items()}, root / "zip")
             theirs = _side_of(Workbook(lesson, root / "zip" / ANSWERS), theirs["files"])
-        steps = [Step("", exercise=exercise, start=start) for exercise, start in facts["starts"].items()]
+        steps = [CourseStep("", exercise=exercise, start=start) for exercise, start in facts["starts"].items()]
         result = merged(lesson, steps, _copy_of(ours), _copy_of(theirs))
 
         versions = _versions_of(lesson, result.files, root)
@@ -91,7 +91,7 @@ def _side_of(book: Workbook, files: Texts) -> Json:
 def _copy_of(side: Json) -> Copy:
     verdicts = {}
     for name, mark in side["marks"].items():
-        verdicts[name] = Verdict(mark["passed"], None if mark.get("partial") else mark["earned"])
+        verdicts[name] = StoredResult(mark["passed"], None if mark.get("partial") else mark["earned"])
     last_failed = frozenset(side.get("lastFailed", ()))
     return Copy(side["files"], verdicts, frozenset(side["oncePassed"]), last_failed, ancestors_in(side))
 

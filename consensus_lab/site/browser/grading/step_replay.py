@@ -5,7 +5,7 @@ from typing import Any
 from consensus_lab.board.deck import deck_of
 from consensus_lab.board.svg.export import Rendition
 from consensus_lab.course.steps.exercise_code import ExerciseCode
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import blocking_flaw, hand_in_notice, missing_def_advice
 from consensus_lab.course.steps.own_rules import FILE, class_in_role, own_board, parts_of
 from consensus_lab.course.steps.replay import Unrepeatable, replay, story_of
@@ -85,7 +85,7 @@ def simulated(workbook: Workbook, story: str, rendition: Rendition | None = None
         return exported_run(deck_of(story_of(story)), rendition=rendition) | {"whose": f"{whose} {notice}"}
     joined = class_in_role(own_board(workbook).cast, parts[0].role)  # This writes FILE, which defines that class.
     assert joined is not None
-    run = replay(lesson, Step("simulation", story=story, exercise=joined.__name__), workbook.traces / FILE)
+    run = replay(lesson, CourseStep("simulation", story=story, exercise=joined.__name__), workbook.traces / FILE)
     assert run is not None
     rules = tr(", ").join(rule for part in parts for rule in code.written_rules(part.exercise.name))
     whose = tr("This run uses your {rules}, and the library's other rules.", rules=rules)

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from consensus_lab.grading.findings import Finding
 from consensus_lab.grading.pictures.rows import State, point_of_failure, without_unchanged
-from consensus_lab.grading.pictures.runs import Stretch, compared_stretch
+from consensus_lab.grading.pictures.runs import PanelContent, compared_stretch
 from consensus_lab.grading.promises.due import Demand, Words, matches
 from consensus_lab.grading.promises.trial import Broken
 from consensus_lab.kernel import Decide
@@ -65,7 +65,7 @@ def picture_of_game(game: Game, finding: Finding, promise: str) -> Comparison:
     required = _required(game, promise)
     tree_before, tree_after = _trees(game, (before, after), required.state)
     picture = compared_stretch(
-        Stretch(tree_before, background), Stretch(tree_after, happenings), required, finding.headline
+        PanelContent(tree_before, background), PanelContent(tree_after, happenings), required, finding.headline
     )
     changed = without_unchanged(picture.yours.rows, tree_before, tree_after, required.state)
     return picture._replace(yours=picture.yours._replace(rows=tuple(changed)))
@@ -230,7 +230,7 @@ def _demands_of(game: Game) -> Sequence[Demand]:
     return game.error.demands if isinstance(game.error, Broken) else ()
 
 
-def _required(game: Game, promise: str) -> Stretch:
+def _required(game: Game, promise: str) -> PanelContent:
     """What the failed check demands of the tree and of the client. Without any demand, that is the test's title."""
     error = game.error
     state = {}
@@ -251,7 +251,7 @@ def _required(game: Game, promise: str) -> Stretch:
         clauses.append(tr("{client} does not end with {error}, but continues its call", **values))
     if not state and not clauses:
         clauses.append(promise)
-    return Stretch(state, [Action("does", shortened(clause), is_marked=True) for clause in clauses])
+    return PanelContent(state, [Action("does", shortened(clause), is_marked=True) for clause in clauses])
 
 
 def shortened(text: str) -> str:

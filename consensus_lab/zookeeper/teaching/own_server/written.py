@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import ClassVar, Literal, NamedTuple
 
 from consensus_lab.course.steps.exercise_code import ExerciseCode
-from consensus_lab.course.steps.files import Step, steps_of
+from consensus_lab.course.steps.files import CourseStep, steps_of
 from consensus_lab.course.steps.methods import with_method
 from consensus_lab.course.steps.path import stop_of
 from consensus_lab.course.steps.units import Unit, unit_of
@@ -257,7 +257,7 @@ def rules_of(workbooks: Iterable[Workbook]) -> OwnRules:
     return own
 
 
-def step_with(lesson: str, exercise: str) -> Step | None:
+def step_with(lesson: str, exercise: str) -> CourseStep | None:
     return next((step for step in steps_of(find_lesson(lesson)).all if step.exercise == exercise), None)
 
 

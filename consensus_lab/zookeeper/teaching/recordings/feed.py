@@ -73,7 +73,7 @@ class Followed(Protocol):
         """Return the sentence of a round."""
 
 
-class Stretch(NamedTuple):
+class FeedUpdate(NamedTuple):
     """What one call of `news` has brought. Positions count from the start of the whole run."""
 
     position: int  # the number of steps before it
@@ -97,7 +97,7 @@ class Stretch(NamedTuple):
 class Latest(NamedTuple):
     """The state of a feed at one moment."""
 
-    stretches: Sequence[Stretch]
+    stretches: Sequence[FeedUpdate]
     total: int  # the number of all stretches so far, including the forgotten ones
     goes_on: bool
 
@@ -109,7 +109,7 @@ class Feed:
         self.followed = followed
         self.complete_until = 0.0  # the time up to which `latest` has all steps, in seconds since 1970
         self._lock = Lock()  # It guards the next three fields, which both threads use.
-        self._stretches = deque([Stretch(0, followed.start, steps=(), captions={}, splits=())])
+        self._stretches = deque([FeedUpdate(0, followed.start, steps=(), captions={}, splits=())])
         self._count = 1
         self._goes_on = True
         self._failure: Exception | None = None
@@ -141,7 +141,7 @@ class Feed:
             previous = self._stretches[-1]
             position = previous.position + len(previous.steps)
             splits = [*previous.splits[-1:], *followed.splits]
-            stretch = Stretch(position, previous.end, steps, dict(followed.captions), splits)
+            stretch = FeedUpdate(position, previous.end, steps, dict(followed.captions), splits)
             followed.captions.clear()
             followed.splits.clear()
         with self._lock:
@@ -150,7 +150,7 @@ class Feed:
                 self._append(stretch)
         self.complete_until = followed.complete_until
 
-    def _append(self, stretch: Stretch) -> None:
+    def _append(self, stretch: FeedUpdate) -> None:
         self._stretches.append(stretch)
         self._count += 1
         size = sum(kept.size for kept in self._stretches)

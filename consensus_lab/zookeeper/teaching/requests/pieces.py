@@ -9,7 +9,7 @@ from consensus_lab.zookeeper.teaching.requests.lives import Life
 from consensus_lab.zookeeper.wire.opcodes import OpCode
 
 
-class Piece(NamedTuple):
+class ServerPiece(NamedTuple):
     """A piece of a server, with the number of its lesson and the title of its chapter.
 
     A chapter is cited by its title, because its number changes when the course gains a chapter.
@@ -53,7 +53,7 @@ def agreement(life: Life) -> tuple[str, str]:
     return "21", tr("ZAB, Multi-Paxos and Raft")  # a student's own log may follow any of them
 
 
-def pieces(life: Life) -> dict[str, Piece]:
+def pieces(life: Life) -> dict[str, ServerPiece]:
     """Return the pieces of this request's servers, in the order in which a write passes them.
 
     Forward and Prep are the names of Apache's processors, and the same in every language.
@@ -61,20 +61,20 @@ def pieces(life: Life) -> dict[str, Piece]:
     inside = tr("Inside the server")
     wire = tr("On the wire")
     known = {
-        "port": Piece(tr("Port"), "15", wire),
-        "session": Piece(tr("Session"), "09", tr("Sessions")),
-        "forward": Piece("Forward", "16", inside),
-        "prep": Piece("Prep", "07", inside),
-        "propose": Piece(tr("Propose"), *agreement(life)),
-        "disk": Piece(tr("Disk"), "15", tr("Disk and startup")),
-        "commit": Piece(tr("Commit"), *agreement(life)),
-        "tree": Piece(tr("Tree"), "07", tr("The tree, versions and ACLs")),
-        "watch": Piece(tr("Watch"), "08", tr("Watches")),
-        "reply": Piece(tr("Reply"), "15", wire),
+        "port": ServerPiece(tr("Port"), "15", wire),
+        "session": ServerPiece(tr("Session"), "09", tr("Sessions")),
+        "forward": ServerPiece("Forward", "16", inside),
+        "prep": ServerPiece("Prep", "07", inside),
+        "propose": ServerPiece(tr("Propose"), *agreement(life)),
+        "disk": ServerPiece(tr("Disk"), "15", tr("Disk and startup")),
+        "commit": ServerPiece(tr("Commit"), *agreement(life)),
+        "tree": ServerPiece(tr("Tree"), "07", tr("The tree, versions and ACLs")),
+        "watch": ServerPiece(tr("Watch"), "08", tr("Watches")),
+        "reply": ServerPiece(tr("Reply"), "15", wire),
     }
     if life.way == "log":  # the writes travel in commands, and the only file is the log's journal
-        known["forward"] = Piece("Forward", "23", tr("Running an ensemble"))
-        known["disk"] = Piece(tr("Disk"), *agreement(life))
+        known["forward"] = ServerPiece("Forward", "23", tr("Running an ensemble"))
+        known["disk"] = ServerPiece(tr("Disk"), *agreement(life))
     return {key: known[key] for key in ORDER[life.way].split()}
 
 
@@ -92,7 +92,7 @@ def piece_of(life: Life, step: Event) -> str:
     return piece
 
 
-def where_taught(life: Life, step: Event) -> Piece:
+def where_taught(life: Life, step: Event) -> ServerPiece:
     """Return the lesson and the chapter that explain a step. These are usually the ones of its piece."""
     all_pieces = pieces(life)
     if step.kind in ("acl", "version", "operation"):  # Prep makes these checks, but they are rules of the tree

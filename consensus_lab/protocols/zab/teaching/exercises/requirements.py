@@ -16,9 +16,9 @@ import consensus_lab.protocols.zab.teaching.exercises.reports  # noqa: F401
 from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.judge import LONG
 from consensus_lab.grading.promises.single_node import (
+    Reaction,
     Short,
     SingleNode,
-    Turn,
     pick,
     short,
     shuffled,
@@ -657,7 +657,7 @@ def _check_logged(
 
 
 def _check_acks(
-    node: SingleNode, turn: Turn, txns: Sequence[Txn], is_uptodate: bool
+    node: SingleNode, turn: Reaction, txns: Sequence[Txn], is_uptodate: bool
 ) -> None:
     """Check that these transactions were acknowledged, once they were on disk."""
     acks = turn.sent(ACK)
@@ -681,7 +681,9 @@ def _check_acks(
         node.must_save(m.Logged(txn), why, before=ACK(txn.zxid))
 
 
-def _check_not_applied(node: SingleNode, turn: Turn, uncommitted: list[Txn]) -> None:
+def _check_not_applied(
+    node: SingleNode, turn: Reaction, uncommitted: list[Txn]
+) -> None:
     """Check that the follower has neither applied nor delivered these transactions."""
     why = tr(
         "A proposal may still be discarded, "
@@ -821,7 +823,9 @@ def _pick_truncation_point(trial: Trial, snapshot: Zxid, log: Sequence[Zxid]) ->
     return pick(trial, (*start, snapshot, *end, *before_snapshot, *middle))
 
 
-def _deliver_trunc(trial: Trial, node: SingleNode, zxid: Zxid, snapshot: Zxid) -> Turn:
+def _deliver_trunc(
+    trial: Trial, node: SingleNode, zxid: Zxid, snapshot: Zxid
+) -> Reaction:
     """Deliver TRUNC. If the rule tries to truncate the snapshot, explain the error."""
     try:
         return node.hears(LEADER, m.TRUNC(zxid))

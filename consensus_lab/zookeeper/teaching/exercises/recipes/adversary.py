@@ -28,7 +28,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, 
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import CaseRandom, Requirement
 from consensus_lab.zookeeper.teaching.exercises.recipes.random_games import random_games
 from consensus_lab.zookeeper.teaching.exercises.recipes.report import Retell, refute, remember_class_attributes
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent
 from consensus_lab.zookeeper.teaching.exercises.recipes.shrinking import shrink
 from consensus_lab.zookeeper.teaching.simulation.called import CalledClient
 
@@ -88,9 +88,9 @@ def _add_to_tally(game: Game) -> None:
     step_counts = Counter(move.step for move in game.moves if isinstance(move, ClientMove))
     tally.update(
         games=1,
-        answers=step_counts[Step.LOSE_ANSWER],
-        requests=step_counts[Step.LOSE_REQUEST],
-        sessions=step_counts[Step.EXPIRE],
+        answers=step_counts[ClientEvent.LOSE_ANSWER],
+        requests=step_counts[ClientEvent.LOSE_REQUEST],
+        sessions=step_counts[ClientEvent.EXPIRE],
         crashes=len(game.run.crashed),
     )
 

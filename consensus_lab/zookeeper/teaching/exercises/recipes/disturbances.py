@@ -12,7 +12,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.game import (
     acts_left,
 )
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, Requirement
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import READS, WRITES
 
 REPETITIONS = 101
@@ -47,7 +47,7 @@ def single_disturbances(recipe_class: type, case: Requirement, faults: bool) -> 
             yield _finish_with_pause(game, point.client, later_acts)
 
 
-def _fault_at(recipe_class: type, case: Requirement, point: FaultPoint, fault: Step) -> Iterator[Game]:
+def _fault_at(recipe_class: type, case: Requirement, point: FaultPoint, fault: ClientEvent) -> Iterator[Game]:
     """Repeat an earlier game up to `point`, inject the fault there, and play on. This yields one or two games."""
     moves = [*point.moves_before, ClientMove(fault, point.client)]
     later_acts = acts_left(case.acts, point.moves_before)  # the calls and writes of the case that are still to come
@@ -59,7 +59,7 @@ def _fault_at(recipe_class: type, case: Requirement, point: FaultPoint, fault: S
     yield game
 
     # The hardest case after a lost write or answer is that somebody else acts before the client has reconnected.
-    if later_acts and point.is_write and fault is not Step.EXPIRE:
+    if later_acts and point.is_write and fault is not ClientEvent.EXPIRE:
         game = Game(recipe_class, case).make_moves(moves)
         yield _finish_with_pause(game, point.client, later_acts)
 
@@ -89,7 +89,7 @@ def repeated_disturbances(recipe_class: type, case: Requirement, faults: bool) -
 
     if case.is_endless:  # the call is meant to run forever, so it must survive any number of faults
         first_call = case.acts[0]
-        for step in (Step.EXPIRE, Step.LOSE_REQUEST):
+        for step in (ClientEvent.EXPIRE, ClientEvent.LOSE_REQUEST):
             # We pass the faults to `finish`, which lets the client recover completely before each. There are more of
             # them than the deepest call stack that we allow, so a recipe that retries by recursion is caught.
             fault = partial(RecipeRun.take, step=step, client="c1")
@@ -131,7 +131,7 @@ def always_lost(game: Game, request_types: tuple[type, ...]) -> Game:
             client = busy_clients[0]
             if losses_left > 0 and isinstance(game.run.next_request(client), request_types):
                 losses_left -= 1
-                game.move(ClientMove(Step.LOSE_REQUEST, client))
+                game.move(ClientMove(ClientEvent.LOSE_REQUEST, client))
             else:
                 game.advance(client)
         else:

@@ -8,13 +8,13 @@ from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.client import SessionExpiredError
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, Broken, Requirement
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import WRITES
 
 MOST_DEPTH = 20
 """The deepest call stack that a recipe may have. One that retries in a loop needs only a third of this depth."""
 
-FAULTS = (Step.LOSE_ANSWER, Step.LOSE_REQUEST, Step.EXPIRE)
+FAULTS = (ClientEvent.LOSE_ANSWER, ClientEvent.LOSE_REQUEST, ClientEvent.EXPIRE)
 """The faults that are tried on every recipe. Crashes are tried only in the exercises on masters and workers."""
 
 
@@ -25,7 +25,7 @@ Check = Literal["change", "end", "waiting", "progress"]
 class ClientMove(NamedTuple):
     """A move in which a client takes its next step, or suffers a fault."""
 
-    step: Step
+    step: ClientEvent
     client: str
 
 
@@ -70,7 +70,7 @@ class Game:
         if self.error is not None:
             return False
         if isinstance(move, ClientMove):
-            if move.step is Step.EXPIRE and not self.requirement.may_expire(self.run, move.client):
+            if move.step is ClientEvent.EXPIRE and not self.requirement.may_expire(self.run, move.client):
                 return False
             if self.is_about_to_write(move.client):
                 self.write_indices.add(len(self.moves))
@@ -78,7 +78,7 @@ class Game:
         # We record the move before making it. If the student's code raises an error in it, a replay must repeat it.
         self.moves.append(move)
         try:
-            if isinstance(move, ClientMove) and move.step is Step.GO_ON:
+            if isinstance(move, ClientMove) and move.step is ClientEvent.GO_ON:
                 self._let_time_pass(move.client)
             # A move that is no ClientMove is a function, which starts a call or makes another client's write.
             has_happened = self.run.take(move.step, move.client) if isinstance(move, ClientMove) else move(self.run)
@@ -108,7 +108,7 @@ class Game:
 
     def advance(self, client: str) -> None:
         """Let a client take its next step."""
-        self.move(ClientMove(Step.GO_ON, client))
+        self.move(ClientMove(ClientEvent.GO_ON, client))
 
     def run_until_idle(self, paused_client: str = "", may_run: Callable[[str], bool] | None = None) -> None:
         """Let the clients take steps in turn, until each has finished its call or waits for something.
@@ -272,7 +272,7 @@ class Game:
 
 def is_ordinary_step(move: Move) -> bool:
     """Whether a client just takes its next step. All other moves are acts or faults, which the report mentions."""
-    return isinstance(move, ClientMove) and move.step is Step.GO_ON
+    return isinstance(move, ClientMove) and move.step is ClientEvent.GO_ON
 
 
 def acts_left(acts: Iterable[Act], moves: Sequence[Move]) -> list[Act]:

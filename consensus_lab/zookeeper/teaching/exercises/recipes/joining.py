@@ -7,7 +7,7 @@ from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.disturbances import REPETITIONS
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import CaseRandom, Requirement
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.simulation.messages import Create, CreateMode
 from consensus_lab.zookeeper.teaching.simulation.wire import TIMEOUT
 
@@ -46,7 +46,7 @@ class JoinsWithItsOwnNode(Requirement):
 
     def expires(self, run: RecipeRun, old: str, new: str) -> bool:
         """End the session of `old`, once `new` has taken its place."""
-        return new in run.latest and run.take(Step.EXPIRE, old)
+        return new in run.latest and run.take(ClientEvent.EXPIRE, old)
 
     def time_passes(self, run: RecipeRun, call: RecipeCall) -> bool:
         """The earlier sessions expire once the worker has slept for a whole timeout, or very often."""
@@ -54,7 +54,7 @@ class JoinsWithItsOwnNode(Requirement):
         survivors = [client for client in earlier_clients if run.session(client)]
         if sum(call.sleeps) >= SESSION_SECONDS or len(call.sleeps) >= REPETITIONS:
             for client in survivors:
-                run.take(Step.EXPIRE, client)
+                run.take(ClientEvent.EXPIRE, client)
         return bool(survivors)
 
     def wrote(self, run: RecipeRun, call: RecipeCall, change: Change) -> None:

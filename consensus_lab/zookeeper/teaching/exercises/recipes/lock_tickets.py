@@ -8,7 +8,7 @@ from contextlib import suppress
 
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.zookeeper.teaching.exercises.recipes.locks import WRITER, OneAtATime, StandsInLineOnce
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import MOST_STEPS, RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import MOST_STEPS, ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import WRITES
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
@@ -55,14 +55,14 @@ def finds_its_node_at_a_lagging_server(trial: Trial, lost_creates: int, loses_sy
             create = _run_until_create(run)
             if create is None:
                 return
-            run.take(Step.LOSE_REQUEST, CLIENT)
+            run.take(ClientEvent.LOSE_REQUEST, CLIENT)
         assert create is not None
         trial.step("its create is committed, but the reply is lost")
         trial.step("it reconnects to a server that has not applied that create yet")
 
         run.go_on_until(CLIENT, (m.Sync, *WRITES))
         if loses_sync and isinstance(run.next_request(CLIENT), m.Sync):
-            run.take(Step.LOSE_REQUEST, CLIENT)
+            run.take(ClientEvent.LOSE_REQUEST, CLIENT)
             run.go_on_until(CLIENT, (m.Sync, *WRITES))
         run.apply_late(CLIENT, create)
         run.go_on_until(CLIENT)
@@ -89,7 +89,7 @@ def leaves_another_task_its_node(trial: Trial, is_created: bool) -> None:
         run.is_fresh = True
         second = _begin(run, "stand_in_line")
         if _run_until_create(run) is not None:
-            run.take(Step.LOSE_ANSWER if is_created else Step.LOSE_REQUEST, CLIENT)
+            run.take(ClientEvent.LOSE_ANSWER if is_created else ClientEvent.LOSE_REQUEST, CLIENT)
         run.go_on_until(CLIENT)
         trial.require(
             second.result != first.result,
@@ -117,5 +117,5 @@ def _run_until_create(run: RecipeRun) -> m.Described | None:
         writes = request.writes if isinstance(request, m.Multi) else (request,)
         if any(isinstance(write, m.Create) and WRITER in write.path for write in writes):
             return request
-        run.take(Step.GO_ON, CLIENT)
+        run.take(ClientEvent.GO_ON, CLIENT)
     return None

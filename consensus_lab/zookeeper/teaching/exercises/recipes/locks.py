@@ -15,7 +15,7 @@ from consensus_lab.zookeeper.recipes.exactly_once import number
 from consensus_lab.zookeeper.recipes.locks import WriteLock
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom, Race, Requirement, brief
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
 from consensus_lab.zookeeper.teaching.simulation.messages import Call, Create, CreateMode, Delete
 
@@ -289,7 +289,7 @@ class StandsInLineOnce(InLine):
             self.given.append(partial(self.other_queues, name="ac1" + WRITER))
         begins_with_expiry = rng.pick((False, False, False, True))
         if begins_with_expiry:
-            self.acts.insert(0, partial(RecipeRun.take, step=Step.EXPIRE, client="c1"))
+            self.acts.insert(0, partial(RecipeRun.take, step=ClientEvent.EXPIRE, client="c1"))
 
     def takes(self, run: RecipeRun, client: str) -> bool:
         """Let a client get in line. If its session is over, it may do so again, with a new session and a new name."""

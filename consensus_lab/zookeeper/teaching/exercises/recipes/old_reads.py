@@ -15,7 +15,7 @@ from consensus_lab.grading.judged import tally
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes.lost_game import explain_mistake
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.zookeeper_run import METHODS, WRITES
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
@@ -114,8 +114,8 @@ def _run_with_delayed_write(run: RecipeRun, delayed_write: int) -> None:
             writes_sent += 1
         if is_write and writes_sent == delayed_write:
             missing = request
-            run.take(Step.LOSE_REQUEST, READER)
-        elif not run.take(Step.GO_ON, READER):
+            run.take(ClientEvent.LOSE_REQUEST, READER)
+        elif not run.take(ClientEvent.GO_ON, READER):
             return
 
 
@@ -173,7 +173,7 @@ class _LaggingServer:
                     must="returns without waiting for another write",
                 )
             elif self.run.next_request(READER) is None:
-                self.run.take(Step.GO_ON, READER)  # The reader is reconnecting or sleeping.
+                self.run.take(ClientEvent.GO_ON, READER)  # The reader is reconnecting or sleeping.
             else:
                 self._serve_request(trouble=next(remaining_troubles, NOTHING))
         trial.require(
@@ -201,7 +201,7 @@ class _LaggingServer:
             if is_write:
                 # A failed write exposes a replaced leader, so the client's next server follows the new one.
                 self.has_old_leader = False
-            self.run.take(Step.LOSE_REQUEST, READER)
+            self.run.take(ClientEvent.LOSE_REQUEST, READER)
             tally.update(requests=1)  # counts lost requests, for the summary of what the answer has survived
             return
 
@@ -214,10 +214,10 @@ class _LaggingServer:
         if trouble == ANSWER_LOST:
             trial.step("the answer to {client}'s {request} is lost", client=READER, request=request_name)
             tally.update(answers=1)
-            self.run.take(Step.LOSE_ANSWER, READER)
+            self.run.take(ClientEvent.LOSE_ANSWER, READER)
         else:
             trial.step("c1's server answers its {request}", request=request_name)
-            self.run.take(Step.GO_ON, READER)
+            self.run.take(ClientEvent.GO_ON, READER)
         trial.require(
             self.run.tree.data(self.path) == data_before,
             "it changes the data that it should only read.",

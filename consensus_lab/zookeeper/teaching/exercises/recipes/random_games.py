@@ -7,7 +7,7 @@ from random import Random
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import FAULTS, ClientMove, Game, is_ordinary_step
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import VALUE_KINDS, CaseRandom, Requirement
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent
 
 
 def random_games(
@@ -132,7 +132,7 @@ class _RandomScheduler:
         is_in_series_of_losses = self.follow_up_losses.get(client, 0) > 0
         if has_request and is_in_series_of_losses:
             self.follow_up_losses[client] -= 1
-            loss = rng.choice((Step.LOSE_ANSWER, Step.LOSE_REQUEST))
+            loss = rng.choice((ClientEvent.LOSE_ANSWER, ClientEvent.LOSE_REQUEST))
             return game.move(ClientMove(loss, client))
 
         if self.faults_left == 0:
@@ -144,7 +144,7 @@ class _RandomScheduler:
             return False
 
         # Choose one fault. The numbers are relative probabilities.
-        weights = {Step.LOSE_ANSWER: 4, Step.LOSE_REQUEST: 3, Step.EXPIRE: 1 if has_request else 2}
+        weights = {ClientEvent.LOSE_ANSWER: 4, ClientEvent.LOSE_REQUEST: 3, ClientEvent.EXPIRE: 1 if has_request else 2}
         (fault,) = rng.choices(FAULTS, weights=[weights[step] for step in FAULTS])
         if not game.move(ClientMove(fault, client)):
             return False

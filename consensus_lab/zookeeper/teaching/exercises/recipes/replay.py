@@ -6,7 +6,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.context import TimeLimit
 from consensus_lab.sim import Choice, Crash, Deliver, Impossible, Reset, RuleFailed, Sync, World, WorldStep
 from consensus_lab.sim.moves import Fire, Submit
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import LogEntry, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent, LogEntry, RecipeRun
 from consensus_lab.zookeeper.teaching.simulation.cast import SERVER
 from consensus_lab.zookeeper.teaching.simulation.messages import Slept
 
@@ -48,13 +48,13 @@ class Replay:
         step, node, message = entry
         if step is None:  # the grader has given the node a command
             self._take(Submit(node, message))
-        elif step in (Step.EXPIRE, Step.CRASH):
-            if step is Step.CRASH:
+        elif step in (ClientEvent.EXPIRE, ClientEvent.CRASH):
+            if step is ClientEvent.CRASH:
                 self._crashed.add(node)
                 self._take(Crash(node))
             self._take(Fire(SERVER, message))  # the server's timer that ends the session
             self._deliver_answers()
-        elif step is Step.GO_ON:
+        elif step is ClientEvent.GO_ON:
             if message is None:
                 self._deliver_request(node)
             elif isinstance(message, Slept):
@@ -62,7 +62,7 @@ class Replay:
             else:
                 self._take(Deliver(node, node, message))  # The client has sent this message to itself.
         else:  # the connection breaks, either before or after the server has handled the next request
-            if step is Step.LOSE_ANSWER:
+            if step is ClientEvent.LOSE_ANSWER:
                 self._deliver_request(node, unreachable=node)
             self._take(Reset(node, SERVER))
             # The reset has put a notice in flight to each end of the connection. This delivers both.

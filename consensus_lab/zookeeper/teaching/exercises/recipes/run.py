@@ -33,7 +33,7 @@ MOST_STEPS = 100
 """In a fixed run, a client that is still busy after this many steps in a row is left as it is."""
 
 
-class Step(Enum):
+class ClientEvent(Enum):
     """What can happen to a client."""
 
     GO_ON = "its next request arrives, or its sleep ends"
@@ -126,7 +126,7 @@ class Change(NamedTuple):
 class LogEntry(NamedTuple):
     """One thing that has happened in a run."""
 
-    step: Step | None  # None if the grader gave the node a command, such as a call or a write
+    step: ClientEvent | None  # None if the grader gave the node a command, such as a call or a write
     node: str
     message: Any  # the command or the timer; None if the step delivers or loses the client's next request
 
@@ -289,21 +289,21 @@ class RecipeRun:
             return None
         return in_flight[0]
 
-    def take(self, step: Step, client: str) -> bool:
+    def take(self, step: ClientEvent, client: str) -> bool:
         """Let this step happen to a client. Returns False if it cannot happen now."""
-        if step is Step.GO_ON:
+        if step is ClientEvent.GO_ON:
             return self._go_on(client)
         # All other steps are faults. A client whose session has ended can suffer none.
         if not self.session(client):
             return False
-        if step is Step.LOSE_ANSWER and self.next_request(client) is None:
+        if step is ClientEvent.LOSE_ANSWER and self.next_request(client) is None:
             return False
 
         if client in self.latest:
             self.latest[client].losses += 1
-        if step is Step.EXPIRE:
+        if step is ClientEvent.EXPIRE:
             self._expire(client)
-        elif step is Step.CRASH:
+        elif step is ClientEvent.CRASH:
             self._crash(client)
         else:
             self._disconnect(step, client)
@@ -314,7 +314,7 @@ class RecipeRun:
         for _ in range(MOST_STEPS):
             if not self.busy() or isinstance(self.next_request(client), request_types):
                 return
-            self.take(Step.GO_ON, client)
+            self.take(ClientEvent.GO_ON, client)
 
     def close(self, client: str) -> None:
         """Let the client's program call `zk.close()` from another task. Like `apply_late`, this is not in the log."""
@@ -336,12 +336,12 @@ class RecipeRun:
         """Deliver the client's next request, or else fire its next timer. Returns False if it has neither."""
         if self.requests[client]:
             request = self.requests[client].popleft()
-            self.log.append(LogEntry(Step.GO_ON, client, message=None))
+            self.log.append(LogEntry(ClientEvent.GO_ON, client, message=None))
             self._deliver_to_server(client, request)
             return True
         if self._timers[client]:
             timer = self._timers[client].popleft()
-            self.log.append(LogEntry(Step.GO_ON, client, timer))
+            self.log.append(LogEntry(ClientEvent.GO_ON, client, timer))
             sleeps_before = self._sleeps_in_a_row[client]  # The delivery resets this count.
             self._deliver_to_client(client, timer)
             self._sleeps_in_a_row[client] = sleeps_before + 1
@@ -353,7 +353,7 @@ class RecipeRun:
         clause = tr("the session of {client} expires", client=client)
         self._add_clause(self._with_activity(clause, client))
         expiry = m.Expire(self.session(client))
-        self.log.append(LogEntry(Step.EXPIRE, client, expiry))
+        self.log.append(LogEntry(ClientEvent.EXPIRE, client, expiry))
         self.expired.add(client)
         self._deliver_to_server(NOBODY, expiry)
 
@@ -370,19 +370,19 @@ class RecipeRun:
         self.clauses.append(clause)
 
         expiry = m.Expire(self.session(client))
-        self.log.append(LogEntry(Step.CRASH, client, expiry))
+        self.log.append(LogEntry(ClientEvent.CRASH, client, expiry))
         self.crashed.add(client)
         self.latest.pop(client, None)
         self.requests[client].clear()
         self._timers[client].clear()
         self._deliver_to_server(NOBODY, expiry, unreachable=client)
 
-    def _disconnect(self, step: Step, client: str) -> None:
+    def _disconnect(self, step: ClientEvent, client: str) -> None:
         """Break the client's connection. With LOSE_ANSWER, the server first carries out the next request."""
         request = self.next_request(client)
         request_name = self._request_name(request) or type(request).__name__
         self.log.append(LogEntry(step, client, message=None))
-        if step is Step.LOSE_ANSWER:
+        if step is ClientEvent.LOSE_ANSWER:
             self.clauses.append(tr("the answer to {client}'s {request} is lost", client=client, request=request_name))
             self._deliver_to_server(client, request, unreachable=client)
         elif request is not None:

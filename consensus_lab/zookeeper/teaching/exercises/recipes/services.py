@@ -12,7 +12,14 @@ from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes import demands
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom, Race, Requirement, brief
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step, Tree, broken
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import (
+    Change,
+    ClientEvent,
+    RecipeCall,
+    RecipeRun,
+    Tree,
+    broken,
+)
 from consensus_lab.zookeeper.teaching.simulation import messages as m
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
 
@@ -40,7 +47,7 @@ class StaysRegistered(Requirement):
 
     def overtake(self, run: RecipeRun) -> bool:
         """Let the session expire, which removes the server's node."""
-        return run.take(Step.EXPIRE, "c1")
+        return run.take(ClientEvent.EXPIRE, "c1")
 
     def may_expire(self, run: RecipeRun, client: str) -> bool:
         """The session may expire only after the call has begun."""

@@ -13,7 +13,7 @@ from collections.abc import Collection, Iterator
 from consensus_lab.user_code.breakpoints import breakpoints
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game, Move, is_ordinary_step
 from consensus_lab.zookeeper.teaching.exercises.recipes.replay import is_final
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent
 
 MOST_MOVES_TO_SHRINK = 2_000
 """The budget for all attempts together. It counts moves instead of seconds, so every machine gets the same result."""
@@ -82,7 +82,9 @@ def _candidates(moves: list[Move], indices: list[int]) -> Iterator[list[Move]]:
     fault_index = indices[0]
     fault = moves[fault_index]
     if len(indices) == 1 and isinstance(fault, ClientMove):
-        step_of_victim = ClientMove(Step.GO_ON, fault.client)  # an ordinary step of the client that the fault has hit
+        step_of_victim = ClientMove(
+            ClientEvent.GO_ON, fault.client
+        )  # an ordinary step of the client that the fault has hit
         later_steps = [index for index in range(fault_index, len(moves)) if moves[index] == step_of_victim]
         yield _remove_indices(moves, [fault_index, *later_steps[:1]])
         yield _remove_indices(moves, [fault_index, *later_steps[:2]])

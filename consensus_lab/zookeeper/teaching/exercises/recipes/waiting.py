@@ -21,7 +21,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.promise import (
     client_names,
     must_return,
 )
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, RecipeCall, RecipeRun, Step, Tree
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import Change, ClientEvent, RecipeCall, RecipeRun, Tree
 from consensus_lab.zookeeper.teaching.simulation.called import Caller
 from consensus_lab.zookeeper.teaching.simulation.messages import Create, CreateMode, Delete, SetData
 
@@ -531,7 +531,7 @@ class MeetsTheOthers(Requirement):
 
     def expires(self, run: RecipeRun, client: str) -> bool:
         """Let the client's session expire, if a correct barrier can cope with that now."""
-        return self.may_expire(run, client) and run.take(Step.EXPIRE, client)
+        return self.may_expire(run, client) and run.take(ClientEvent.EXPIRE, client)
 
     def begin(self, run: RecipeRun) -> None:
         run.clauses.append(tr("the barrier is for {count} clients", count=len(self.clients)))

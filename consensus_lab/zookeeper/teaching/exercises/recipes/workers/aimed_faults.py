@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, FaultPoint, Game, Move, acts_left
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.cases import StageCase
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import outside_do
@@ -43,7 +43,7 @@ def play_with_slow_work(game: Game, moves: Iterable[Move] = (), paused_client: s
 
 
 def _crash(client: str) -> ClientMove:
-    return ClientMove(Step.CRASH, client)
+    return ClientMove(ClientEvent.CRASH, client)
 
 
 # -- one fault in each game, at every possible moment ------------------------------------------------------------------
@@ -58,7 +58,11 @@ def single_faults(program: type, case: StageCase) -> Iterator[Game]:
     submit_first_task = case.tasks[0]
     undisturbed = Game(program, case).finish([*case.starts, submit_first_task])
     processes_may_fail = bool(case.trouble.mortal)  # `mortal` has the roles that may fail in this stage
-    faults = (Step.EXPIRE, Step.CRASH) if processes_may_fail else (Step.LOSE_ANSWER, Step.LOSE_REQUEST)
+    faults = (
+        (ClientEvent.EXPIRE, ClientEvent.CRASH)
+        if processes_may_fail
+        else (ClientEvent.LOSE_ANSWER, ClientEvent.LOSE_REQUEST)
+    )
 
     for point in _choose_fault_points(undisturbed, case):
         is_at_the_end = len(point.moves_before) == len(undisturbed.moves)
@@ -91,7 +95,7 @@ def _choose_fault_points(undisturbed: Game, case: StageCase) -> list[FaultPoint]
     return [point for index, point in enumerate(fault_points) if index % stride == 0 or point.is_write]
 
 
-def _fault_and_more_tasks(program: type, case: StageCase, point: FaultPoint, fault: Step) -> Game:
+def _fault_and_more_tasks(program: type, case: StageCase, point: FaultPoint, fault: ClientEvent) -> Game:
     """Repeat an earlier game up to `point`, and let the client that was to move there, the victim, suffer the fault.
 
     The victim then stays paused while a second task is submitted. At the end, a third task shows whether the program
@@ -102,7 +106,7 @@ def _fault_and_more_tasks(program: type, case: StageCase, point: FaultPoint, fau
     # The last of the roles that may fail (`mortal`) is the one under test. The victim always has that role.
     masters_are_under_test = case.trouble.mortal[-1:] == (MASTER,)
     # Unlike a crashed master, one whose session has expired can be elected again, and still has all its variables.
-    master_can_return = masters_are_under_test and fault is Step.EXPIRE
+    master_can_return = masters_are_under_test and fault is ClientEvent.EXPIRE
     game = Game(program, case).make_moves([*point.moves_before, ClientMove(fault, victim)])
 
     def let_the_others_run() -> None:
@@ -165,7 +169,7 @@ def _disturb_write(game: Game, case: StageCase, victim: str) -> None:
         if isinstance(game.run.next_request(victim), write_type):
             attempts += 1
             if has_losses and attempts > 1:
-                game.move(ClientMove(Step.LOSE_REQUEST, victim))
+                game.move(ClientMove(ClientEvent.LOSE_REQUEST, victim))
             else:
                 game.move(case.tasks[attempts])  # submits a task that has not been used yet
             game.run_until_idle(paused_client=victim)
@@ -221,7 +225,7 @@ def _many_expiries(program: type, case: StageCase) -> Game:
     for _ in range(EXPIRIES_IN_A_ROW):
         for victim in victims:
             # The step GO_ON lets a worker return from its callback `do`, where it would otherwise stay.
-            play_with_slow_work(game, [ClientMove(Step.EXPIRE, victim), ClientMove(Step.GO_ON, victim)])
+            play_with_slow_work(game, [ClientMove(ClientEvent.EXPIRE, victim), ClientMove(ClientEvent.GO_ON, victim)])
     return game.finish([case.tasks[1]])  # a second task shows whether the program still works
 
 

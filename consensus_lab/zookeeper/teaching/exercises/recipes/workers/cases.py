@@ -7,7 +7,7 @@ from typing import NamedTuple
 from consensus_lab.grading.promises import due
 from consensus_lab.language.sentences import tr
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, Broken, CaseRandom, client_names
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeCall, RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent, RecipeCall, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import LEDGERS, DoesEachTask, running
 
@@ -109,7 +109,7 @@ class CostCase(StageCase):
     def _master_crashes(self, run: RecipeRun) -> bool:
         """Crash the master that has most recently assigned a task. Return False if there is none."""
         master = LEDGERS[run].master
-        return master is not None and run.take(Step.CRASH, master.client)
+        return master is not None and run.take(ClientEvent.CRASH, master.client)
 
     def goes_on(self, run: RecipeRun, call: RecipeCall) -> None:
         """Check after every move that the last task has not cost too many requests. A master's crash may cost more."""

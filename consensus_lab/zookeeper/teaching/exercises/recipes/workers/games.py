@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.teaching.exercises.recipes.adversary import wins
 from consensus_lab.zookeeper.teaching.exercises.recipes.disturbances import always_lost
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import Act, CaseRandom
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.aimed_faults import (
     crashes_while_standby_starts,
@@ -160,7 +160,7 @@ def _unusual_task_games(program: type, case: StageCase) -> Iterator[Game]:
         pairs.append(list(reversed(pair)))
 
     regular_clients = case.clients[: len(case.starts)]
-    expiries = [ClientMove(Step.EXPIRE, client) for client in regular_clients]
+    expiries = [ClientMove(ClientEvent.EXPIRE, client) for client in regular_clients]
     for pair in pairs:
         game = play_with_slow_work(Game(program, case), [*case.starts, *pair, *expiries])
         yield game.finish()

@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from consensus_lab.zookeeper.teaching.exercises.recipes.game import ClientMove, Game, Move
 from consensus_lab.zookeeper.teaching.exercises.recipes.promise import CaseRandom
-from consensus_lab.zookeeper.teaching.exercises.recipes.run import RecipeRun, Step
+from consensus_lab.zookeeper.teaching.exercises.recipes.run import ClientEvent, RecipeRun
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers import MASTER, RESULTS, WORKER
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.cases import StageCase, Trouble
 from consensus_lab.zookeeper.teaching.exercises.recipes.workers.promises import LEDGERS, is_working, outside_do, running
@@ -60,7 +60,7 @@ class RandomGames:
         self.events = [NEW_TASK, DO_RETURNS, PROCESS_STARTS, *trouble.mortal]
         self.visits: Counter[_Place] = Counter()  # how often each place in the program has been reached
         # For each place, the pairs of a fault (or None) and an event that we have yet to try there.
-        self.untried: dict[_Place, list[tuple[Step | None, str]]] = {}
+        self.untried: dict[_Place, list[tuple[ClientEvent | None, str]]] = {}
 
     def play(self) -> Game:
         """Play one more game."""
@@ -143,17 +143,17 @@ class RandomGames:
             self._cause_event(game, next_event, spared=client)
             self._run_with_interruptions(game, now_paused)
 
-    def _shuffled_combinations(self, role: str) -> list[tuple[Step | None, str]]:
+    def _shuffled_combinations(self, role: str) -> list[tuple[ClientEvent | None, str]]:
         """All pairs of an event and a fault that this role may suffer, in a random order.
 
         None means a pause without a fault. It is listed twice, so that it is tried more often.
         """
-        faults: list[Step | None] = [None]
+        faults: list[ClientEvent | None] = [None]
         if self.trouble.losses:
-            faults += [Step.LOSE_ANSWER, Step.LOSE_REQUEST]
+            faults += [ClientEvent.LOSE_ANSWER, ClientEvent.LOSE_REQUEST]
         faults.append(None)
         if role in self.trouble.mortal:  # in this stage, processes with this role may fail
-            faults.append(Step.EXPIRE)
+            faults.append(ClientEvent.EXPIRE)
         combinations = list(product(faults, self.events))
         return self.rng.sample(combinations, len(combinations))
 
@@ -165,7 +165,7 @@ class RandomGames:
         clients = [client for client in run.latest if client != spared]  # all that have started and not crashed
         moves = self._moves_for(run, event, clients)
         if not moves:  # let a worker finish its task instead; `run.latest` has each client's running call
-            moves = [ClientMove(Step.GO_ON, client) for client in clients if is_working(run.latest[client])]
+            moves = [ClientMove(ClientEvent.GO_ON, client) for client in clients if is_working(run.latest[client])]
         if moves:
             game.move(self.rng.choice(moves))
 
@@ -181,13 +181,13 @@ class RandomGames:
         if event == NEW_TASK:
             return self._new_task(run)
         if event == CONNECTION_BREAKS and self.trouble.losses:
-            return [ClientMove(Step.LOSE_REQUEST, client) for client in clients]
+            return [ClientMove(ClientEvent.LOSE_REQUEST, client) for client in clients]
         is_failure_of_process = event in self.trouble.mortal  # such an event is the name of a role
         if is_failure_of_process:
             role = event
             # A crashed process never comes back, so a crash needs a process that can replace it.
             has_replacement = any(roles[client] == role for client in unstarted)
-            fault = Step.CRASH if has_replacement and self.rng.random() < 0.4 else Step.EXPIRE
+            fault = ClientEvent.CRASH if has_replacement and self.rng.random() < 0.4 else ClientEvent.EXPIRE
             return [ClientMove(fault, client) for client in clients if roles[client] == role]
         return []
 

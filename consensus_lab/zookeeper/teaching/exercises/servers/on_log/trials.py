@@ -72,7 +72,7 @@ class Write(NamedTuple):
     faults: int  # the number of faults and repairs before the answer
 
 
-class Turn(NamedTuple):
+class LockHold(NamedTuple):
     """A time during which a client has held the lock. Its ends are ticks of the clients' shared logical clock."""
 
     began: int
@@ -86,7 +86,7 @@ class Clients:
 
     def __init__(self, fault_count: Callable[[], int]) -> None:
         self.writes: list[Write] = []
-        self.turns: list[Turn] = []
+        self.turns: list[LockHold] = []
         # Counts acknowledged writes by server id (1, 2, 3), and turns with the lock by client name ("c1", "k1").
         self.done: Counter[int | str] = Counter()
         self.raised = ""  # the first error that the student's lock has raised, as a sentence
@@ -135,7 +135,7 @@ class Clients:
                 if lock.is_acquired or lock.acquire():  # The last turn may have failed before it released the lock.
                     began = next(self._clock)
                     time.sleep(HOLD)
-                    turn = Turn(began, next(self._clock), name, self._fault_count())
+                    turn = LockHold(began, next(self._clock), name, self._fault_count())
                     # If the client's node still exists, it has held the lock during the whole turn.
                     client.retry(client.sync, LOCK)  # so that the next read is not stale
                     if client.retry(client.exists, f"{LOCK}/{lock.node}"):
@@ -160,7 +160,7 @@ class Clients:
                 async with lock(zk, LOCK):
                     began = next(self._clock)
                     await asyncio.sleep(HOLD)
-                    turn = Turn(began, next(self._clock), name, self._fault_count())
+                    turn = LockHold(began, next(self._clock), name, self._fault_count())
                     # The turn counts only if the session has survived it. Otherwise this raises SessionExpiredError.
                     await again(zk.sync, LOCK)
                     self._record_turn(turn)
@@ -169,7 +169,7 @@ class Clients:
         except (Exception, TimeLimit) as error:
             self.raised = self.raised or _describe_error(error)
 
-    def _record_turn(self, turn: Turn) -> None:
+    def _record_turn(self, turn: LockHold) -> None:
         self.turns.append(turn)
         self.done[turn.client] += 1
 
@@ -458,7 +458,7 @@ def _when(faults: int) -> str:
     return tr("after event {number}", number=faults) if faults else tr("before any fault")
 
 
-def _holder(turn: Turn) -> str:
+def _holder(turn: LockHold) -> str:
     if turn.client in STUDENT_CLIENTS:
         return tr("{client} (with your lock)", client=turn.client)
     return tr("{client} (with kazoo's lock)", client=turn.client)
