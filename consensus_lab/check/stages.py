@@ -87,8 +87,10 @@ class Beginning:
         return bool(self.choices)
 
     def __str__(self) -> str:
-        noun = "step" if len(self.choices) == 1 else "steps"
-        return f"after {len(self.choices)} given {noun}, which the bound does not count"
+        count = len(self.choices)
+        if count == 1:
+            return "after 1 given step, which the bound does not count"
+        return f"after {count} given steps, which the bound does not count"
 
 
 class StageFailed(Exception):

@@ -40,13 +40,13 @@ from consensus_lab.course.work.unit_progress import (
     whole_lesson_notes,
 )
 from consensus_lab.grading.failure import LOOK
-from consensus_lab.grading.lessons import Exercise, Lesson
+from consensus_lab.grading.lessons import Exercise, Lesson, lesson_in
 from consensus_lab.grading.pictures.failures import details_beside
 from consensus_lab.grading.pictures.files import store_picture
 from consensus_lab.grading.reports import Report, Result, lending
 from consensus_lab.grading.workbook import PRIVATE, Workbook, lesson_meant_instead
 from consensus_lab.language.bad_input import BadInput
-from consensus_lab.language.command_lines import shell_word
+from consensus_lab.language.command_lines import shell_line, shell_word
 from consensus_lab.language.line_breaks import columns, padded
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.presentation.comparison import Comparison
@@ -585,6 +585,7 @@ def _after_a_pass(book: Workbook, report: Report, remaining: list[Exercise]) -> 
     yield from extra_lines(book, report)
     if not _lacks_required(book, report):
         yield from _own_board_lines(book)
+        yield from check_lines(book)
     yield from end_of_lesson(book, report)
 
 
@@ -617,6 +618,20 @@ def _own_board_lines(book: Workbook) -> Iterator[str]:
         if board.number not in absent:
             sentence = "{offer}: use learn run {typed} {number}."
             yield tr(sentence, offer=board.offer, typed=book.typed, number=board.number)
+
+
+def check_lines(book: Workbook) -> Iterator[str]:
+    """Offer the model checker, if a project has a search that suits it, and the student has the project's folder."""
+    arguments = book.lesson.check_arguments
+    folder = book.exercise.parent
+    if not arguments or book.exercise.name != "exercise.py" or lesson_in(folder) is None:
+        return
+    words = []
+    for argument in arguments:
+        names_a_file = argument.partition(":")[0] in book.lesson.files
+        words.append(os.path.join(folder, argument).removeprefix(os.curdir + os.sep) if names_a_file else argument)
+    yield tr("Let the model checker try every run within a small bound. It earns no points:")
+    yield "  " + shell_line(["consensus-lab", "check", *words])
 
 
 def end_of_lesson(book: Workbook, report: Report) -> Iterator[str]:

@@ -594,6 +594,7 @@ class LearnSession:
         """Say that the lesson is finished, and offer the next one and any extra stages."""
         yield from grade_report.survived_lines(self.book, self.report)
         yield from self._own_board_lines()
+        yield from grade_report.check_lines(self.book)
         for offer, _ in offered_projects(self.book.lesson)[:1]:
             yield click.style(tr("{offer}: press y.", offer=offer), bold=True)
         next_lesson = lesson_after(self.book.lesson)

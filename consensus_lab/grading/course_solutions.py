@@ -169,5 +169,8 @@ COURSE_SOLUTIONS: dict[str, dict[str, int]] = {
     "24_workers": {
         "OneWorker": 3072449357,
     },
+    "25_consensus": {
+        "NoFaults": 1873882134,
+    },
 }
 """The checksum of each solution's code, by the names of its lesson and its exercise."""

@@ -487,8 +487,9 @@ def protocol_with(reference: str) -> Playing:
     if not file.endswith(".py"):
         return reference, ()
     named = getattr(load_module(Path(file)), name, None)
-    # A class that has a method `cast` is a protocol itself.
-    if isinstance(named, type) and issubclass(named, Process) and not hasattr(named, "cast"):
+    # A class that can make a cast is a protocol itself. An ordinary method of that name may just cast a vote.
+    makes_cast = isinstance(inspect.getattr_static(named, "cast", None), classmethod | staticmethod)
+    if isinstance(named, type) and issubclass(named, Process) and not makes_cast:
         protocol_name, role = part_of(named)
         return protocol_name, ((role, reference),)
     return reference, ()

@@ -305,7 +305,8 @@ def _cast_of(header: _Header, release: str) -> Cast:
         protocol, users_class = protocol_with(located(header.get("protocol"), folder))
         given_names = {name for name, _ in given}
         defaults = [(name, value) for name, value in defaults_in(release, protocol).items() if name not in given_names]
-        return make_cast(protocol, [*given, *users_class, *defaults])
+        given += [setting for setting in users_class if setting not in given]  # Both lines may name that class.
+        return make_cast(protocol, [*given, *defaults])
     except BadInput as error:
         blames_cast = isinstance(error, BadCast | BadText) and "cast" in header.values
         number = header.line_numbers["cast" if blames_cast else "protocol"]

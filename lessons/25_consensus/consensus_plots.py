@@ -112,15 +112,23 @@ def one_knows(world):
 
 
 def tries_in_vain(world):
-    """A proposer goes on trying, although only a minority answers it."""
-    proposer, *others = world.shuffled(world.servers)
-    hearing = others[: world.one_of(0, 1, 1, len(others) // 2)]
-    world.cut([proposer], [server for server in others if server not in hearing])
-    world.cut(others, [proposer])
-    # The servers that hear it must not finish its work for it.
-    world.cut(hearing, others)
-    for _ in range(world.one_of(1, 10, 40)):
-        propose(world, [proposer])
-        yield world.steps(12, seconds=60)
-    if world.one_of(True, True, False):
-        stop_a_minority(world, [proposer, others[-1]])
+    """A proposer keeps trying on its own, until at last a few servers hear it.
+
+    It then stays down, and its client turns to a server that has heard nothing.
+    """
+    proposer, successor, *others = world.shuffled(world.servers)
+    proposal = Propose("red")
+    world.crash([successor, *others])
+    for _ in range(world.one_of(10, 100)):
+        world.ask([(proposer, proposal)])
+        yield world.steps(12, seconds=3)
+
+    hearing = others[: world.one_of(1, 1, len(others))]
+    world.cut(hearing, world.servers)
+    world.start(hearing)
+    world.ask([(proposer, proposal)])
+    yield world.steps(40, seconds=20)
+    stop_a_minority(world, [proposer, *others[2:]])
+    yield Wait(0.05)  # Its last messages must not reach the successor.
+    world.start([successor])
+    world.ask([(successor, proposal)])

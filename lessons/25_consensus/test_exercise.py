@@ -24,17 +24,8 @@ points = pytest.mark.points
 
 BOARD = ("{exercise}",)
 """The free board that `consensus-lab learn run` opens on your code."""
-CHECK = (
-    "check",
-    "{exercise}:Server",
-    "--after",
-    "{folder}/red_is_chosen.txt",
-    "--crashes",
-    "1",
-    "--timeouts",
-    "1",
-)
-"""The command with which the finished project offers the model checker."""
+CHECK = "exercise.py:Server --after red_is_chosen.txt --crashes 1 --timeouts 1"
+"""The arguments of `consensus-lab check` that the finished project offers."""
 HANDED_OUT = ("red_is_chosen.txt",)
 LIBRARY = (
     "consensus_lab.protocols.paxos.acceptor:Acceptor",
@@ -201,7 +192,7 @@ class TestPartitions:
         both = [*one_proposal(exercise.Server)[::3], *casts]
         plays(both, PARTITIONS, seeds=132, minority_down=True)
         follows(casts, plots.one_knows, seeds=120, faults="lazy-disk")
-        follows(casts, plots.tries_in_vain, seeds=48, faults="lazy-disk")
+        follows(casts, plots.tries_in_vain, seeds=24, faults="lazy-disk")
         follows(casts, attempts.rivals_with_crashes, seeds=90, minority_down=True)
 
 
@@ -210,6 +201,8 @@ def costs_at_most(server, limit, cost_of, sentence):
 
     Nothing fails. If the sum exceeds the limit, the test fails with this sentence.
     """
+    # A protocol that keeps no promise could easily be cheap.
+    follows(rivals(server), attempts.rivals_with_crashes, seeds=60)
     for proposer in ("s1", "s3", "s5"):
         five = cast(5, (proposer,), server=server)
         plays([five], CALM, seeds=2)

@@ -2,10 +2,8 @@
 must refute it.
 """
 
-from dataclasses import dataclass
-
 from consensus_lab.grading.projects import bug
-from consensus_lab.kernel import upon
+from consensus_lab.kernel import Start, upon
 from solution import (
     WAIT,
     Accept,
@@ -208,6 +206,16 @@ class ComparesOnlyRounds(Server):
 
 
 @bug("Rivals")
+class VotesForItselfRegardless(Server):
+    """votes for its own proposal even if it has promised a higher ballot since"""
+
+    def accept(self, accept, ctx):
+        if ctx.sender == self.me:
+            self.write(accept, ctx)
+        super().accept(accept, ctx)
+
+
+@bug("Rivals")
 class DecidesItsOwnValue(Server):
     """adopts a reported value, but then decides the value of its client"""
 
@@ -221,7 +229,6 @@ class DecidesItsOwnValue(Server):
 
 
 @bug("Loss")
-@dataclass
 class CountsDuplicatePromises(Server):
     """counts promises instead of the acceptors that have made them"""
 
@@ -287,13 +294,12 @@ class BacksOffWithoutLimit(Server):
 
 
 class Unforced(Server):
-    """Writes the records of one class in the background."""
+    """Writes the records of the class `unforced` in the background."""
 
-    def is_unforced(self, record):
-        raise NotImplementedError
+    unforced = ()
 
     def write(self, record, ctx):
-        if self.is_unforced(record):
+        if isinstance(record, self.unforced):
             ctx.append(record)
             self.restore(record)
         else:
@@ -304,16 +310,14 @@ class Unforced(Server):
 class PromiseNotForced(Unforced):
     """sends its promise before that is on disk"""
 
-    def is_unforced(self, record):
-        return isinstance(record, Prepare)
+    unforced = Prepare
 
 
 @bug("Crashes")
 class VoteNotForced(Unforced):
     """sends its vote before that is on disk"""
 
-    def is_unforced(self, record):
-        return isinstance(record, Accept)
+    unforced = Accept
 
 
 @bug("Crashes")
@@ -326,6 +330,21 @@ class RepliesBeforeItForces(Server):
             self.write(accept, ctx)
         else:
             ctx.reply(Nack(self.promised))
+
+
+@bug("Crashes")
+class RestoresAVoteAsNoPromise(Server):
+    """takes a vote for a promise only until it restarts"""
+
+    def write(self, record, ctx):
+        ctx.force(record)
+        super().restore(record)
+
+    def restore(self, record):
+        if isinstance(record, Accept):
+            self.vote = record
+        else:
+            super().restore(record)
 
 
 @bug("Crashes")
@@ -367,7 +386,7 @@ class HasNoTimerAfterACrash(Server):
     """does not start its timer again when it restarts"""
 
     def start(self, start, ctx):
-        if self.decision is not None or type(start).__name__ == "Start":
+        if self.decision is not None or isinstance(start, Start):
             super().start(start, ctx)
 
 

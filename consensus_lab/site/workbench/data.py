@@ -76,6 +76,7 @@ def described(lesson: Lesson) -> dict[str, Any]:
         "opens_with_first_stage": opens_with_first_stage(lesson),
         "class_to_write": classes[-1] if lesson.is_project and classes else "",
         "live_command": _live_command(lesson),
+        "check_arguments": " ".join(lesson.check_arguments),
         "onward": _link_after(lesson),
         "playable": "consensus-lab play exercise.py " in handout,
         # The buttons that end the lesson, such as "Run my Raft". A browser cannot run a project's own command.

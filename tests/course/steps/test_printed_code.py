@@ -8,6 +8,7 @@ import ast
 import dis
 import inspect
 import re
+from annotationlib import Format, get_annotations
 from collections.abc import Iterator
 from functools import cache
 from types import UnionType
@@ -59,7 +60,7 @@ def attributes_of(kind: type) -> set[str]:
     """Those of a class, its fields, and those that its methods assign."""
     names = set(dir(kind))
     for base in kind.__mro__:
-        names |= set(inspect.get_annotations(base))
+        names |= set(get_annotations(base, format=Format.STRING))
         for method in filter(inspect.isfunction, vars(base).values()):
             instructions = dis.get_instructions(method)
             names |= {each.argval for each in instructions if each.opname == "STORE_ATTR"}

@@ -64,7 +64,7 @@ from tests.language.sentences.verdicts import COMPOSED, COUNTERS, RANDOM_RUNS, S
 WORDS = re.compile(r"(?<![\w{.])[a-z]+(?![\w}.=(])")
 """The plain words in a text."""
 LONGEST_LABEL = 3  # words
-CHECKER = ("claims.py", "engine/bounds.py", "liveness.py")
+CHECKER = ("claims.py", "engine/bounds.py", "liveness.py", "stages.py")
 """Modules of the model checker whose texts are in its verdicts."""
 UNSAID = re.compile(
     r"must be|World|nothing to check|^[,{]\w*[ }]|and$|^disk loss|^/|use fuzz|as one$|another goal|for cycles"

@@ -279,7 +279,9 @@ def test_a_teachers_project_without_sections_grades_its_next_stage_at_once(tmp_p
     assert "Write it." in shown(session)
 
 
-@pytest.mark.parametrize(("name", "project"), [("two-phase-commit", "20_commit"), ("zab", "21_log")])
+@pytest.mark.parametrize(
+    ("name", "project"), [("two-phase-commit", "20_commit"), ("paxos", "25_consensus"), ("zab", "21_log")]
+)
 def test_a_finished_lesson_leads_to_the_first_stage(name: str, project: str, monkeypatch: pytest.MonkeyPatch):
     session = opened(find_lesson(name))
     press(session, "y")

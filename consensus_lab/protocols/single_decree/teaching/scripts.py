@@ -69,11 +69,15 @@ KNOWN_DANGERS: tuple[Script, ...] = (
         Resume(1, "am ..."),
         Resume(2, "bm ..."),
     ),
+    # A proposer's last reply arrives when it has already supported its rival.
+    (Begin("a", "am"), Begin("b", "ab ..."), Resume(1, "a am ...")),
+    (Begin("a", "am"), Begin("b", "ab b"), Resume(1, "a am ..."), Resume(2, "bm ...")),
     # A server votes in an attempt whose beginning it has missed, and then gets an older
     # proposal.
     (
         Begin("a", "am a"),
         Begin("b", "ab b bm ..."),
+        Restart("m"),
         Resume(1, "m"),
         Begin("a", "am ..."),
     ),
@@ -81,7 +85,7 @@ KNOWN_DANGERS: tuple[Script, ...] = (
     (Begin("a", "am a am"), Restart("m"), Begin("b", "bm ..."), Resume(1, "am ...")),
     # An old vote remains beside the chosen value.
     (Begin("a", "am a a"), Begin("b", "bm ..."), Begin("a", "am ...")),
-    (Begin("a", "am a a"), Begin("b", "bm ..."), Begin("m", "am ...")),
+    (Begin("a", "am a a"), Begin("b", "bm ..."), Restart("am"), Begin("m", "am ...")),
     (Begin("a", "am a a"), Begin("b", "bm ..."), Begin("a", "a"), Begin("m", "am ...")),
     # The replies to one attempt arrive during the same server's next attempt.
     (Begin("a", "am"), Begin("b", "bm ..."), Begin("a", "a"), Resume(1, "a am ...")),

@@ -70,7 +70,7 @@
             : lab.tr("You have finished this lesson. Download your work to keep it or to hand it in.")];
       const remarks = [...new Set([this.report.survived, ...tests.map((test) => test.sentence), words])].filter(Boolean);
       this.put(make("h2.work-good", `✓ ${lab.tr("Passed")} · ${this.points}`), [bench.task.isSolved && bench.task.solutionButton(), button("work-next.work-primary", label, act)],
-        remarks.map((remark) => make("p", withCode(remark))), realServers(bench), !next && !changed && ownBoard(bench), !next && !changed && nextPage(bench.lesson.onward), this.installed, warnings(this.report), prints(this.report));
+        remarks.map((remark) => make("p", withCode(remark))), realServers(bench), !next && !changed && ownBoard(bench), !next && !changed && modelChecker(bench), !next && !changed && nextPage(bench.lesson.onward), this.installed, warnings(this.report), prints(this.report));
     }
 
     failure(failures, at) {
@@ -104,6 +104,13 @@
     if (!lesson.live_command) return null;
     const invitation = lab.tr("Real servers can run on this code. Download exercise.py, and type this with the installed program:");
     return make("div.work-live", make("p", invitation), listing(lesson.live_command), lab.lesson.built(exercise.experiment));
+  }
+
+  /** The command with which the installed program searches a finished project, if the project names one. */
+  function modelChecker({ lesson }) {
+    if (!lesson.check_arguments) return null;
+    const invitation = lab.tr("With the installed program, the model checker can try every run within a small bound. It earns no points. Download exercise.py into this project's folder, and type this there:");
+    return make("div.work-live", make("p", invitation), listing(`consensus-lab check ${lesson.check_arguments}`));
   }
 
   function nextPage(onward) {
