@@ -215,7 +215,8 @@ def test_the_home_page_says_what_is_finished_and_then_leads_through_the_projects
     assert button == "Begin: Two-phase commit"
     assert after_reaching("two-phase-commit", "paxos", "election", "zab") == ["", "Continue: Your ZooKeeper"]
     assert after_reaching("run-my-zookeeper") == ["You have finished the path.", "Begin a project: atomic commit"]
-    assert after_reaching("lesson-commit")[1] == "Begin a project: a replicated log"
+    assert after_reaching("lesson-commit")[1] == "Begin a project: agree on one value"
+    assert after_reaching("lesson-consensus")[1] == "Begin a project: a replicated log"
     store_passes(newcomer, "22_store", [find_lesson("store").exercises[0].name])
     assert after_reaching()[1] == "Continue your project: a key-value store"
     assert newcomer.find_element(By.CSS_SELECTOR, ".home-continue").get_attribute("href").endswith("#do&exercise=2")

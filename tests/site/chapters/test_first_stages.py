@@ -101,7 +101,7 @@ def press(session: LearnSession, key: str) -> bool:
 
 
 @pytest.mark.parametrize("language", ["en", "zh"])
-@pytest.mark.parametrize("name", ["commit", "log"])
+@pytest.mark.parametrize("name", ["commit", "consensus", "log"])
 def test_the_first_stage_is_one_screen_with_all_that_a_protocol_is_made_of(name: str, language: str):
     with speaking(language):
         screen = shown(opened(find_lesson(name)))

@@ -59,7 +59,7 @@ def test_the_whole_bank_gets_the_marks_and_first_sentences_of_the_command_line(t
 
 
 @pytest.mark.soak(in_ci=["20-2"], covering="a project; the test above has a lesson")
-@pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1)])
+@pytest.mark.parametrize(("name", "number"), [("03", 2), ("20", 2), ("00", 3), ("24", 1), ("25", 2)])
 def test_a_sample_gets_the_marks_and_first_sentences_of_the_command_line(tab, name, number, amount):
     lesson = find_lesson(name)
     wrong_answers = slice(amount(2, soak=3))  # the first one of lesson 03 does no harm, and passes

@@ -42,7 +42,7 @@ def test_following_next_from_any_ending_leads_to_a_whole_protocol():
         assert address == "lesson-log.html#stage-1", visited
 
 
-@pytest.mark.parametrize(("unit", "project"), [("two-phase-commit", "commit"), ("zab", "log")])
+@pytest.mark.parametrize(("unit", "project"), [("two-phase-commit", "commit"), ("paxos", "consensus"), ("zab", "log")])
 def test_a_protocols_ending_offers_the_first_stage_of_its_project(unit, project):
     way = way_onward(unit_named(unit))
     assert [link["address"] for link in way["projects"]] == [f"lesson-{project}.html#stage-1"]
