@@ -3,6 +3,10 @@
 Each search runs in a new process, with one worker and with all in turn. A line shows the round with the median ratio.
 The column `helpers` has the most processes that a search has forked. With none, both sides do the same work in one
 process, so their ratio shows only how much the machine's speed varies.
+
+The checker spreads only the evaluation of invariants across the cores. On two shared cores of an AMD EPYC with Python
+3.14, a search with costly invariants was 1.4 times as fast as on one core, in the median of five rounds. Multi-Paxos
+and the other default searches spend little time in invariants, so they fork no process.
 """
 
 import json

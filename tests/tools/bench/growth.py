@@ -4,6 +4,9 @@ A ratio above 10 means that the work grows faster than the input. The time to st
 a user's wait. A screen is opened, gets some keys, and is timed when it has nothing left to do.
 
 ``python -m tests.tools.bench.growth WORD ...`` runs only the cases that have one of these words in their name.
+
+On two shared cores of an AMD EPYC with Python 3.14, no case reached a ratio of 10. Long logs of Multi-Paxos, ZAB and
+Raft still cost more for each entry than short ones, because their invariants read whole logs.
 """
 
 import os

@@ -2,6 +2,9 @@
 
 The languages take turns, so a machine whose speed changes slows both alike. The first Chinese start on a machine also
 parses the catalogs, so it is reported by itself.
+
+On two shared cores of an AMD EPYC with Python 3.14, both languages took equally long, and the first Chinese start took
+half a second more.
 """
 
 import os

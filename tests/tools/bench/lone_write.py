@@ -4,6 +4,10 @@ These are counts and processor time, so they also mean something on a machine th
 those, run the parts `zookeeper` and `ensemble` on an idle one. Run: ``make bench ARGS=lone_write``; $ROUNDS says how
 often the two versions take turns, and $WRITES how long.
 Each cell has the median of the rounds, and in brackets their range.
+
+Under load, a whole batch of writes shares one pass through the protocol's rules. A lone write needs that pass for
+itself, which took about 1,000 Python calls in the three servers together on Python 3.14. This benchmark counts system
+calls, and does not print that figure.
 """
 
 import os

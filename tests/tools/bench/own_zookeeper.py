@@ -5,6 +5,11 @@ beside the time from entering `zk show` in a shell. Every key is pressed as soon
 The part `load` measures the throughput beside that of the library's rules, for this version and for the last release.
 $RELEASE names another release, from 0.8.0 on. $PARTS chooses parts, as in PARTS=start, $CELLS chooses kinds of
 requests, and $ROUNDS says how often the sides take turns.
+
+On two shared cores of an AMD EPYC with Python 3.14, the start took 1.3 times as long as that of `zk show`. With
+ROUNDS=1 WARM_UP=1, the learner's rules reached about 0.6 times the library's rate for single writes. Under load, that
+ratio was 0.10 to 0.18 for writes and 0.22 to 0.31 for reads. Each read calls two of the learner's rules, which the
+library's fast path skips.
 """
 
 import os

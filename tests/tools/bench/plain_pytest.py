@@ -3,6 +3,10 @@
 The aims are twice the empty run for one exercise, and four times for a solved lesson. They are for the time by the
 clock. The CPU time beside it includes the second process, in which the tests run. As a student would, we edit the file
 before each run. The runs take turns, so that a busy machine slows all of them alike. It needs uv.
+
+On two shared cores of an AMD EPYC, with Python 3.15 and pip, the medians of five runs were 2.4 to 2.8 times the empty
+run for one exercise of two-phase commit, Paxos or the election, and 5.6 to 6.7 times for the whole lesson. For locks,
+they were 5.2 and 8.1 times.
 """
 
 import resource

@@ -13,6 +13,9 @@ The folder `audit` has two files for each project.
   and replaces the text `old` of that level's answer by `new`. It either removes something that the stage's text asks
   for, or is an ordinary slip. It counts as caught if it fails its part, or a later part of the same stage. If the
   stage does not catch it, `survives` says why.
+
+On Python 3.14, 307 of the 353 model-labelled mistakes in projects 20, 21, 22 and 24 failed in the stage in which they
+were made. The tests were tuned on these mistakes, so the count overstates how good the grader is.
 """
 
 import re

@@ -3,6 +3,8 @@
 ``python -m tests.tools.bench.projects marks [PROJECT [EVERY [PART]]]`` tries every EVERY-th known bug whose name or
 file contains PART. The clues of `narrator/suspects.py` were tuned on these same banks, so a new bug is found less
 often. And a rule that runs all the time counts in every step that runs it, also where its mistake does no harm.
+
+With ``marks 21_log 6`` on Python 3.14, 12 of 23 reports marked a step, and 10 of those 12 steps ran the faulty rule.
 """
 
 import re

@@ -6,6 +6,10 @@ PART.
 A strategy is needed if switching it off would let some bug keep full points. Grading the bank once for each strategy
 would take a day. So each bug plays all strategies once, and a strategy that refutes it does not end the stage. The bug
 needs a strategy if no other strategy refutes it, and no other check of the project does.
+
+On Python 3.14, the grader found 141 of the 143 known bugs of `21_log`, and all 47 of `22_store`. Its searches and tests
+were tuned on these bugs, so the counts overstate how good it is. The part `unseen` has bugs on which they were not
+tuned.
 """
 
 import sys

@@ -4,6 +4,9 @@ The waits are measured in Chromium, until the text and the first figure are ther
 
 It also gives the sizes of each site and of its offline copies, and the time that a figure takes to open in Chromium and
 Firefox. `BUILT=FOLDER` measures only these, on a site that is built already.
+
+On two shared cores of an AMD EPYC, a figure opened in 30 to 55 ms in both browsers, from a host on the same machine or
+from local files.
 """
 
 import json

@@ -3,6 +3,11 @@
 A run with `--svg` is compared with the run alone. A package with her own lesson is compared with one of the course
 alone, once from a tidy folder and once from a folder full of other files. Writing the upload and the feedback is
 compared with grading the same class.
+
+On two shared cores of an AMD EPYC with Python 3.14, `--svg` took 1.2 to 1.6 times as long as the run alone for a usual
+story, and 5.9 times as long for the 385 steps of `zab/storm`. `kit package` took 2.7 s for the course, and 1.4 times as
+long with her own lesson, whose solution it runs. For a class of 30, the upload and the feedback took 0.04 times as long
+as the grading.
 """
 
 import os
