@@ -6,7 +6,8 @@ command, so `learn`, `grade`, the kits and the site need to know little about pr
 - `outline`: the stages of a project, read from its tests without running them.
 - `runs`: `survives`, which lets the fuzzer play a student's protocol and reports a run that fails.
 - `searches`: `survives_every_schedule`, which does the same with the model checker.
-- `guards`: what a rule must not do in any stage, such as read a clock, flood the network or share a variable.
+- `guards`: what a rule must not do in any stage. The guards are `clocks`, `floods` and `shared_variables`, and they
+  find the line to blame with `student_source`.
 - `used_files`: the student's files of other lessons, which a project can build on.
 - `bank`: the solutions and the known bugs of a project; `project_check` tries them for `lesson check`.
 

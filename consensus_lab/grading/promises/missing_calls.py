@@ -29,7 +29,7 @@ from consensus_lab.grading.exercise_text import parse
 from consensus_lab.grading.findings import Finding, Refuted, SubjectCase, failure_of
 from consensus_lab.grading.lessons import Lesson
 from consensus_lab.grading.pictures.failures import names_in, taught_in
-from consensus_lab.grading.projects.guards import content_in
+from consensus_lab.grading.projects.floods import content_in
 from consensus_lab.grading.promises.missing_awaits import missing_awaits
 from consensus_lab.grading.runner.probes import TraceFunction, tracing
 from consensus_lab.kernel import Cast, Context, Process
