@@ -24,7 +24,8 @@ from consensus_lab.grading.pictures.values import (
 )
 from consensus_lab.grading.promises.deeds import deeds_of, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.due import Demand, matches
-from consensus_lab.grading.promises.single_node import SingleNode, speech_of
+from consensus_lab.grading.promises.short_forms import speech_of
+from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Recovered, Start
 from consensus_lab.kernel.failure import files_of, last_own_line

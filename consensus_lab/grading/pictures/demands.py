@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from consensus_lab.grading.pictures.values import pattern_text
 from consensus_lab.grading.promises.deeds import Deed, does_all_that_is_due, extras_among
 from consensus_lab.grading.promises.due import Demand, Like, classes_in, matches
-from consensus_lab.grading.promises.single_node import speech_of
+from consensus_lab.grading.promises.short_forms import speech_of
 from consensus_lab.kernel import Address
 from consensus_lab.kernel.context import Append, Force, Send, SetTimer
 from consensus_lab.language.sentences import tr

@@ -17,7 +17,7 @@ from types import CodeType
 from typing import Any
 
 from consensus_lab.grading.promises.due import Words
-from consensus_lab.grading.promises.single_node import pattern_in_words, short
+from consensus_lab.grading.promises.short_forms import pattern_in_words, short
 from consensus_lab.grading.reports import brief
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr

@@ -6,7 +6,8 @@
 - `due`: what a check demands, for the picture of a failure.
 - `pools`: the values from which cases are drawn. `samples` has those that need no hypothesis.
 - `recorded_cases`: the cases that hypothesis is known to draw, which saves the time for drawing them.
-- `single_node`: runs one node, while the requirement plays all the others.
+- `single_node`: runs one node, while the requirement plays all the others. A `reaction` is what it did.
+- `mistakes`: the sentences that say what that node did wrong. `short_forms` writes the values in them.
 - `common_errors`, `missing_calls`: advice for a beginner whose rule has failed.
 
 This file must not import hypothesis, which is slow to load and which the tests of a project do not need.

@@ -16,7 +16,9 @@ from typing import Any, NamedTuple
 from consensus_lab.grading.difference_from_library import library_class
 from consensus_lab.grading.pictures.values import is_collection, is_plain, names_in_code
 from consensus_lab.grading.promises import due
-from consensus_lab.grading.promises.single_node import SingleNode, are_brief, short
+from consensus_lab.grading.promises.mistakes import are_brief
+from consensus_lab.grading.promises.short_forms import short
+from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Broken, Trial
 from consensus_lab.kernel import Context, Process
 from consensus_lab.kernel.failure import reached

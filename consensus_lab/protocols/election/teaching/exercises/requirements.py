@@ -18,13 +18,8 @@ from consensus_lab.grading.pictures.values import (
     usual_fields,
 )
 from consensus_lab.grading.promises import due, samples
-from consensus_lab.grading.promises.single_node import (
-    Short,
-    SingleNode,
-    pick,
-    sending,
-    shuffled,
-)
+from consensus_lab.grading.promises.short_forms import Short, sending
+from consensus_lab.grading.promises.single_node import SingleNode, pick, shuffled
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address, Cast, Context
 from consensus_lab.language.sentences import tr

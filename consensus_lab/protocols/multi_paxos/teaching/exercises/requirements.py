@@ -14,8 +14,8 @@ from typing import Any, NamedTuple
 
 from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.judge import LONG
+from consensus_lab.grading.promises.short_forms import Short
 from consensus_lab.grading.promises.single_node import (
-    Short,
     SingleNode,
     pick,
     shuffled,

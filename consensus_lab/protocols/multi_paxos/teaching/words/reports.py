@@ -5,7 +5,7 @@ introduce all of them.
 """
 
 from consensus_lab.grading.pictures.values import facts_of_case, text_of_value
-from consensus_lab.grading.promises.single_node import sending, short
+from consensus_lab.grading.promises.short_forms import sending, short
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.protocols.multi_paxos.messages import (

@@ -14,8 +14,8 @@ from typing import NamedTuple
 
 import consensus_lab.protocols.paxos.teaching.words.reports  # noqa: F401
 from consensus_lab.grading.promises import due, samples
+from consensus_lab.grading.promises.short_forms import Short
 from consensus_lab.grading.promises.single_node import (
-    Short,
     SingleNode,
     pick,
     shuffled,

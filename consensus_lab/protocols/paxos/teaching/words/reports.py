@@ -13,7 +13,7 @@ from consensus_lab.grading.pictures.values import (
     hidden_fields,
     own_rows,
 )
-from consensus_lab.grading.promises.single_node import Short, short
+from consensus_lab.grading.promises.short_forms import Short, short
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip

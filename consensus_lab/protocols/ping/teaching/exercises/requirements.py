@@ -5,7 +5,8 @@ A requirement is a randomized test. It runs a single node with the student's cla
 """
 
 from consensus_lab.grading.promises import due, pools
-from consensus_lab.grading.promises.single_node import Short, SingleNode, pick, subset
+from consensus_lab.grading.promises.short_forms import Short
+from consensus_lab.grading.promises.single_node import SingleNode, pick, subset
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import CLIENT, Address
 from consensus_lab.language.sentences import tr

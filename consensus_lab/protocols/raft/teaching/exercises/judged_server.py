@@ -12,7 +12,8 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from consensus_lab.grading.promises import due
-from consensus_lab.grading.promises.single_node import Short, SingleNode
+from consensus_lab.grading.promises.short_forms import Short
+from consensus_lab.grading.promises.single_node import SingleNode
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.context import Effect, SetTimer

@@ -9,7 +9,7 @@ its `favorites`: the more often it lists an event, the more likely that event is
 
 from consensus_lab.grading.promises import due
 from consensus_lab.grading.promises.judge import LONG
-from consensus_lab.grading.promises.single_node import Short
+from consensus_lab.grading.promises.short_forms import Short
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.protocols.raft import messages as m
 from consensus_lab.protocols.raft.teaching.exercises.environment import (

@@ -9,8 +9,8 @@ from collections.abc import Callable, Iterable
 
 from consensus_lab.grading.pictures.values import facts_of_case
 from consensus_lab.grading.promises import due, samples
+from consensus_lab.grading.promises.short_forms import Short
 from consensus_lab.grading.promises.single_node import (
-    Short,
     SingleNode,
     pick,
     shuffled,

@@ -6,7 +6,7 @@ from consensus_lab.grading.pictures.values import (
     hidden_fields,
     usual_fields,
 )
-from consensus_lab.grading.promises.single_node import short
+from consensus_lab.grading.promises.short_forms import short
 from consensus_lab.kernel import Address
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.picture import Chip, tone_number

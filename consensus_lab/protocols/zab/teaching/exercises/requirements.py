@@ -15,12 +15,11 @@ from typing import Any
 import consensus_lab.protocols.zab.teaching.exercises.reports  # noqa: F401
 from consensus_lab.grading.promises import due, samples
 from consensus_lab.grading.promises.judge import LONG
+from consensus_lab.grading.promises.reaction import Reaction
+from consensus_lab.grading.promises.short_forms import Short, short
 from consensus_lab.grading.promises.single_node import (
-    Reaction,
-    Short,
     SingleNode,
     pick,
-    short,
     shuffled,
     subset,
 )
