@@ -1,52 +1,36 @@
 """A student's own copy of a lesson: start it, reset it, add new exercises to it, and remember what was passed.
 
 A student's text is never lost: a file is copied to .consensus-lab/backups before it is overwritten.
+
+The progress is stored by `progress_file`, with the checksums from `code_versions`. The lesson's other files in the
+student's folder are the concern of `given_files`.
 """
 
-import ast
 import codecs
-import hashlib
 import os
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
-from functools import lru_cache
-from itertools import count, takewhile
+from itertools import count
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Literal
 
-from consensus_lab.grading.exercise_text import (
-    Remainder,
-    definitions_of,
-    parse,
-    set_aside_broken,
-    with_exercise_of,
-    with_plain_line_ends,
-)
+from consensus_lab.grading.code_versions import checksum_of, former_versions_in, versions_in
+from consensus_lab.grading.exercise_text import Remainder, set_aside_broken, with_exercise_of, with_plain_line_ends
+from consensus_lab.grading.given_files import GivenFiles
 from consensus_lab.grading.judged import summed, survived
 from consensus_lab.grading.lesson_files import MAIN_BY_DEFAULT_SINCE
-from consensus_lab.grading.lessons import DEFINED, PATH, SOLUTIONS, STEPS, Exercise, Lesson, is_secret, lesson_of
-from consensus_lab.grading.markdown_comments import bytes_without_comments, is_markdown
+from consensus_lab.grading.lessons import DEFINED, PATH, STEPS, Exercise, Lesson, is_secret, lesson_of
 from consensus_lab.grading.originals import is_only_reworded, is_taken_as_shipped, original_file
-from consensus_lab.grading.own_modules import imported_texts
-from consensus_lab.grading.projects.used_files import companions, handed_in_as, own_modules, used_files
+from consensus_lab.grading.progress_file import ProgressFile, entries_after, reached_after
+from consensus_lab.grading.projects.used_files import handed_in_as, used_files
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.command_lines import shell_word
 from consensus_lab.language.sentences import tr
 from consensus_lab.language.toml_text import parsed_toml
-from consensus_lab.migrations import template_imports
-from consensus_lab.migrations.guessed_encodings import FORMER_READERS
-from consensus_lab.migrations.noted_passes import without_noted_passes
-from consensus_lab.scenarios import remembered
-from consensus_lab.user_code.user_files import (
-    coding_line_of,
-    line_with_stray_byte,
-    python_encoding,
-    python_text,
-    read_text,
-)
+from consensus_lab.user_code.user_files import coding_line_of, line_with_stray_byte, python_encoding, read_text
 from consensus_lab.whole_files import write_whole
 
 if TYPE_CHECKING:
@@ -56,17 +40,12 @@ if TYPE_CHECKING:
 PRIVATE = ".consensus-lab"
 ORIGINAL = "original_exercise.py"
 """The file in the private folder that has the blanks of a lesson which is not installed."""
-GIVEN = "given.json"
-"""The file in the private folder that has a checksum of each file as the student has got it."""
-GIVEN_VERSION = 1
 ORIGIN = "origin"
 """The entry of state.json by which a folder is recognized after it has been moved or copied."""
 RUNNABLE = "runnable"
 """The folder among the traces that has a copy of the student's file without its half-written code."""
 RETRY_PAUSES = (0.01, 0.03, 0.06)
 """The seconds to wait before each repetition of a refused save. They are short, because the learner is typing."""
-VERSION = 1
-"""The version of the format of state.json, which records a student's progress."""
 NEVER_CHANGED = (
     "{file} is where the lesson itself lives, and it has no answers of yours. To work in a copy, run: "
     "consensus-lab learn start {name}"
@@ -193,65 +172,19 @@ class Workbook:
         return shell_word(self.exercise.parent if self.exercise.name == "exercise.py" else self.exercise)
 
     # -- progress ----------------------------------------------------------------------------------------------------
-    # The file state.json in the private folder has these entries, besides its "version" and its "lesson":
-    #
-    #   passed       the exercises that passed when they were last graded
-    #   skipped      the warm-ups that the student has skipped
-    #   unsafe       the optional stages of a project that have found a fault in the required work, or were cut short
-    #   reached      by stage of a project: how many of its first tests have ever passed together
-    #   hints        by exercise, or by the number of a stage's part: how many hints were shown
-    #   versions     by exercise: a checksum of the code with which it passed
-    #   points       by exercise: the points that it earned when it was last graded, if all of its tests ran
-    #   failed       by exercise: a checksum of the code with which it failed when it was last graded
-    #   differences  by exercise: the lines that say where it first acted differently from the library's solution
-    #   judged       by exercise: how many runs, cases and faults its tests have played (see `grading.judged`)
-    #   ancestors    the checksums of the copies that this one was continued from (see `course.work.ancestry`)
-    #   origin       a checksum of the path at which the student last began to work in it (`course.work.known_files`)
-    #
-    # A file that a newer version has written is left as it is, and so is one that cannot be replaced. If the file is
-    # damaged, its valid entries still count, and a copy is kept when it is replaced.
 
     @property
-    def progress_file(self) -> Path:
-        """The file state.json. If another lesson already has the one in `private`, this one is in a subfolder."""
-        usual = self.private / "state.json"
-        separate = self.private / self.lesson.name / "state.json"
-        owner = (remembered.recall(usual) or {}).get("lesson")
-        is_taken = isinstance(owner, str) and owner != self.lesson.name
-        return separate if is_taken or os.path.isfile(separate) else usual
+    def progress_file(self) -> ProgressFile:
+        return ProgressFile(self.lesson, self.private)
 
     @property
     def progress(self) -> dict[str, Any]:
         """The valid entries of state.json. Empty if it is unreadable, or is of a newer version or another lesson."""
-        stored = _state_in(self.progress_file)
-        if remembered.is_newer(stored, VERSION) or stored.get("lesson") != self.lesson.name:
-            return {}
-        return {name: value for name, value in stored.items() if _is_valid_entry(name, value)}
+        return self.progress_file.entries
 
     def remember(self, **facts: Any) -> str:
         """Write these entries to state.json. Returns "" on success, and otherwise a sentence with the reason."""
-        file = self.progress_file
-        valid = self.progress
-        stored = _state_in(file)
-        if remembered.is_newer(stored, VERSION):
-            return f"{file} was written by a newer version of consensus-lab, so it was not changed"
-        state = {"version": VERSION, "lesson": self.lesson.name} | valid | facts
-        try:
-            remembered.store(file, state, keep_old=valid != stored)  # Keep a copy if invalid entries would be lost.
-        except OSError as error:
-            return f"cannot write {error.filename or file}: {error.strerror}"
-        return ""
-
-    @property
-    def blank(self) -> dict[str, object]:
-        """The entries of state.json that erase the student's results, for a lesson that starts over."""
-        entries: dict[str, object] = {"passed": []}
-        if "reached" in self.progress:
-            entries["reached"] = {}
-        for name in ("skipped", "unsafe"):
-            if name in self.progress:
-                entries[name] = []
-        return entries
+        return self.progress_file.store(**facts)
 
     def remember_report(self, report: Report) -> str:
         """Store the results of a grading. Returns "" on success, and otherwise a sentence with the reason.
@@ -262,39 +195,7 @@ class Workbook:
         # `self.exercise` is the student's file. In a lesson's folder it is always called exercise.py.
         if not old and self.exercise.name != "exercise.py":
             return ""  # A single file, as a teacher may grade it, has no stored progress.
-        unjudged = {result.exercise for result in report.results if result.status == "unjudged"}
-        failed = {result.exercise for result in report.results if result.status in ("fail", "error")}
-        undecided = unjudged - failed  # One failed test decides an exercise, even if another could not be judged.
-        decided = report.exercises.keys() - undecided  # the exercises that get a new result
-
-        def old_values(entry: str) -> dict[str, Any]:
-            """An entry of state.json, such as "judged", without the exercises that have a new result."""
-            return {name: value for name, value in old.get(entry, {}).items() if name not in decided}
-
-        entries: dict[str, object] = {}
-        if self.lesson.is_project or any(exercise.extra for exercise in self.lesson.exercises):
-            # "unsafe" lists the optional (`extra`) stages that must pass after all: see `Result.is_optional`.
-            still_unsafe = set(old.get("unsafe", ())) - decided
-            newly_unsafe = {result.exercise for result in report.results if result.extra and not result.is_optional}
-            entries["unsafe"] = sorted(still_unsafe | newly_unsafe)
-        if self.lesson.is_project:
-            entries["reached"] = self.reached(report)
-        # A version is a checksum of the exercise's code.
-        passing_versions = {name: version for name, version in report.versions.items() if name in report.passed}
-        entries["versions"] = old.get("versions", {}) | passing_versions
-        cut_short = {result.exercise for result in report.results if result.status in ("skip", "unjudged")}
-        with_points = sorted((decided - cut_short) | set(report.passed))
-        points = {name: sum(result.earned for result in report.exercises[name]) for name in with_points}
-        entries["points"] = old_values("points") | points
-        # An "error" means that the code did not load, which may be the fault of another exercise.
-        refuted = {result.exercise for result in report.results if result.status == "fail"}
-        failing_versions = {name: version for name, version in report.versions.items() if name in refuted}
-        entries["failed"] = old_values("failed") | failing_versions
-        passed = (self.once_passed - decided) | set(report.passed)
-        entries["passed"] = [exercise.name for exercise in self.lesson.exercises if exercise.name in passed]
-        entries["differences"] = old_values("differences") | _differences_in(report)
-        entries["judged"] = old_values("judged") | report.judged
-        return self.remember(**entries)
+        return self.remember(**entries_after(report, self.lesson, old))
 
     def reached(self, report: Report | None = None) -> dict[str, int]:
         """For each stage, how many of its first tests have ever passed together, in this report or an earlier one.
@@ -302,11 +203,7 @@ class Workbook:
         This chooses the part of the handout to show. It never falls, because a half-written part often breaks the
         earlier ones, and its text must not vanish then.
         """
-        counts = dict(self.progress.get("reached", {}))
-        for name, results in report.exercises.items() if report else ():
-            first_passes = list(takewhile(lambda result: result.status == "pass", results))
-            counts[name] = max(counts.get(name, 0), len(first_passes))
-        return counts
+        return reached_after(report, self.progress)
 
     @property
     def required(self) -> tuple[Exercise, ...]:
@@ -377,36 +274,8 @@ class Workbook:
 
     @property
     def versions(self) -> dict[str, str]:
-        """For each exercise, a checksum of the student's code that it depends on. Empty if the file cannot be read.
-
-        In a lesson, that code is the exercise's class, any other class that its tests run, and the definitions and
-        modules that those use. In a project, each stage tests all files, so all stages have the same checksum.
-        """
-        return self._checksums(with_classes_of_tests=True)
-
-    def _checksums(self, *, with_classes_of_tests: bool, read: Callable[[bytes], str] = python_text) -> dict[str, str]:
-        names = [exercise.name for exercise in self.lesson.exercises]
-        try:
-            if self.lesson.is_project:
-                # The student's main file, and the other files that are graded with it.
-                files = (self.exercise, *companions(self.lesson, self.exercise).values())
-                checksum = project_checksum(file.read_bytes() for file in files)
-                return dict.fromkeys(names, checksum)
-            # A half-written exercise counts as changed, and leaves the checksums of the others as they are.
-            remainder = set_aside_broken(read(self.exercise.read_bytes()))
-            modules = {file.name: read(file.read_bytes()) for file in own_modules(self.lesson, self.exercise)}
-            star_imports = _code_of(remainder.text, frozenset("*")) if modules else ""
-            checksums = {}
-            for name in names:
-                others = self.lesson.needed_by_tests(name) if with_classes_of_tests else ()
-                needed = set() if remainder.lost.keys() & {name, *others} else {name, *others}
-                code = _code_of(remainder.text, frozenset(needed))
-                if code and modules:
-                    code += "".join(imported_texts(f"{star_imports}\n{code}", modules.get).values())
-                checksums[name] = _checksum(code.encode())
-            return checksums
-        except OSError, SyntaxError, ValueError, RecursionError, MemoryError:
-            return {}
+        """For each exercise, a checksum of the student's code that it depends on. Empty if the file cannot be read."""
+        return versions_in(self.lesson, self.exercise)
 
     @property
     def stale(self) -> tuple[Exercise, ...]:
@@ -420,7 +289,7 @@ class Workbook:
         progress = self.progress
         verdicts: dict[str, StoredVerdict] = {exercise.name: "untested" for exercise in self.lesson.exercises}
         for name, version in self.versions.items():
-            if version == _checksum(b""):
+            if version == checksum_of(b""):
                 continue  # Its class is missing or half-written.
             stored = progress.get("versions", {}).get(name, version)  # The earliest releases stored no checksums.
             if stored != version and stored in self.former_versions(name):
@@ -433,19 +302,7 @@ class Workbook:
 
     def former_versions(self, name: str) -> Iterator[str | None]:
         """The other checksums with which an earlier release may have stored a pass of the exercise's present code."""
-        readers: list[Callable[[bytes], str]] = [python_text]
-        if self.lesson.name in template_imports.CHANGES:
-            readers.append(lambda data: template_imports.with_former_imports(python_text(data), self.lesson.name))
-        with suppress(OSError):
-            files = (self.exercise, *own_modules(self.lesson, self.exercise))
-            if any(line_with_stray_byte(file.read_bytes()) for file in files):
-                readers += FORMER_READERS
-        for read in readers:
-            if read is not python_text:
-                yield self._checksums(with_classes_of_tests=True, read=read).get(name)
-            if self.lesson.needed_by_tests(name):
-                # Up to release 0.8.0, a checksum left out the other classes that the tests run.
-                yield self._checksums(with_classes_of_tests=False, read=read).get(name)
+        return former_versions_in(self.lesson, self.exercise, name)
 
     @property
     def absent(self) -> tuple[Exercise, ...]:
@@ -546,7 +403,7 @@ class Workbook:
         # The results are erased first, because a template that is blank again keeps its progress in another place.
         progress = self.progress
         if only is None:
-            self.remember(**self.blank)
+            self.remember(**self.progress_file.blank)
         else:
             self.remember(passed=sorted(self.once_passed - {only.name}))
         try:
@@ -570,31 +427,20 @@ class Workbook:
         is_whole_folder = bool(self._tests) and not self.is_template  # A repository gets its handouts from git.
         handouts = [name for name in self.lesson.files if name != "exercise.py"] if is_whole_folder else []
         with writing(folder):
-            for path in (*_changed_files(self.lesson, folder, handouts), self.exercise):
+            for path in (*self.given_files.changed(handouts), self.exercise):
                 self.back_up(path)
             write_whole(self.exercise, self._with_shipped(added))
-            self.receive(handouts)
+            self.given_files.receive(handouts)
         return added
 
-    # -- corrections -------------------------------------------------------------------------------------------------
-
     @property
-    def outdated(self) -> tuple[str, ...]:
-        """The files, other than exercise.py, that the lesson has changed or gained since the student got them.
-
-        In a folder without a record of what was given, any changed file counts. Its tests don't, because students add
-        their own there, and are graded by the lesson's anyway.
-        """
-        given = self._given
-        if given:
-            return tuple(name for name in self._unlike_lesson if not self._is_current(name, given.get(name)))
-        present = [name for name in self._unlike_lesson if os.path.isfile(self.exercise.parent / name)]
-        return tuple(name for name in present if name != "test_exercise.py")
+    def given_files(self) -> GivenFiles:
+        return GivenFiles(self.lesson, self.exercise, self.private, self.is_template)
 
     @property
     def update_notice(self) -> str:
-        """A sentence that says how to update the `outdated` files, or "" if there are none."""
-        names = self.outdated
+        """A sentence that says how to update the outdated files, or "" if there are none."""
+        names = self.given_files.outdated
         return tr(OUTDATED, files=tr(", ").join(names), typed=self.typed) if names else ""
 
     def update_files(self) -> dict[str, Path | None]:
@@ -602,68 +448,18 @@ class Workbook:
 
         Returns their names, each with the path of its backup if it may have had changes of the student's.
         """
-        given = self._given
-        names = [
-            name
-            for name in self._unlike_lesson
-            if not self._is_current(name, given.get(name)) or not os.path.exists(self.exercise.parent / name)
-        ]
+        given = self.given_files
+        names = given.outdated_or_missing
         updated: dict[str, Path | None] = dict.fromkeys(names)
         with writing(self.exercise.parent):
             for name in names:
                 file = self.exercise.parent / name
                 if file.exists():
                     backup = self.back_up(file)
-                    if _checksum_of_lines(file.read_bytes()) != given.get(name):
+                    if not given.is_as_given(name):
                         updated[name] = backup
-            self.receive(names)
+            given.receive(names)
         return updated
-
-    def receive(self, names: Sequence[str]) -> None:
-        """Write these files of the lesson into the student's folder, and record the lesson's state. Raises OSError."""
-        for name in names:
-            file = self.exercise.parent / name
-            file.parent.mkdir(parents=True, exist_ok=True)
-            write_whole(file, _for_students(self.lesson, name))
-        if names:
-            checksums = {name: self._checksum_of_handout(name) for name in self.lesson.files}
-            with suppress(OSError):  # The folder works without this record.
-                record = {"version": GIVEN_VERSION, "lesson": self.lesson.name, "files": checksums}
-                remembered.store(self.private / GIVEN, record)
-
-    @property
-    def _given(self) -> dict[str, str]:
-        stored = remembered.recall(self.private / GIVEN) or {}
-        files = stored.get("files")
-        is_usable = stored.get("lesson") == self.lesson.name and not remembered.is_newer(stored, GIVEN_VERSION)
-        return files if is_usable and isinstance(files, dict) else {}
-
-    def _checksum_of_handout(self, name: str) -> str:
-        return _checksum_of_lines(_for_students(self.lesson, name))
-
-    def _is_current(self, name: str, checksum: str | None) -> bool:
-        """Whether a file that was given with this checksum has not changed in the lesson since."""
-        return any(checksum == _checksum_of_lines(form) for form in _forms_for_students(self.lesson, name))
-
-    @property
-    def _unlike_lesson(self) -> list[str]:
-        """The lesson's further files that this folder lacks or has changed. Empty unless it is a student's copy."""
-        folder = self.exercise.parent
-        is_whole_folder = self.exercise.name == "exercise.py" and os.path.isfile(folder / "test_exercise.py")
-        is_authors = os.path.isfile(folder / SOLUTIONS) and not self._given
-        if not is_whole_folder or is_authors or self.is_template or folder.resolve() == self.lesson.folder.resolve():
-            return []
-        names = [name for name in self.lesson.files if os.path.isfile(self.lesson.folder / name)]
-        return [name for name in names if name != "exercise.py" and not self._has_current(name)]
-
-    def _has_current(self, name: str) -> bool:
-        """A starter repository has a handout as it is shipped, with its links to the chapters. Comments don't count."""
-        try:
-            data = (self.exercise.parent / name).read_bytes()
-        except OSError:
-            return False
-        checksum = _checksum_of_lines(bytes_without_comments(data) if is_markdown(name) else data)
-        return checksum in (self._checksum_of_handout(name), _checksum_of_lines(self.lesson.shipped_bytes(name)))
 
     # -- the student's file ------------------------------------------------------------------------------------------
 
@@ -732,11 +528,6 @@ class Workbook:
         return next(backup for backup in candidates if not os.path.lexists(backup))
 
 
-def _state_in(file: Path) -> dict[str, Any]:
-    """The entries of a state.json in today's form. Empty if it is missing or unreadable."""
-    return without_noted_passes(remembered.recall(file) or {})
-
-
 def _write_patiently(file: Path, data: bytes) -> None:
     """Windows refuses to replace a file while another program has it open, as a virus scanner briefly does."""
     for pause in RETRY_PAUSES:
@@ -771,41 +562,6 @@ def _exercises_of_steps(lesson: Lesson) -> list[str]:
         return []
 
 
-@lru_cache(maxsize=128)
-def _code_of(text: str, names: frozenset[str]) -> str:
-    """What these names need of a file, without its comments and layout, which do not count as changes."""
-    return ast.unparse(definitions_of(_module_of(text), set(names)))
-
-
-@lru_cache(maxsize=1)
-def _module_of(text: str) -> ast.Module:
-    return parse(text.encode())
-
-
-def _differences_in(report: Report) -> dict[str, list[str]]:
-    """For each exercise, the first passage in its messages that compares the student's code with the library's."""
-    differences = {}
-    for result in reversed(report.results):  # An earlier result overwrites a later one.
-        lines = [line.strip() for line in result.failure.difference]
-        if lines:
-            differences[result.exercise] = lines
-    return differences
-
-
-def project_checksum(contents: Iterable[bytes]) -> str:
-    """`contents` are those of a project's exercise.py, and then of the files that are graded with it."""
-    return _checksum(b"\0".join(contents))
-
-
-def _checksum(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()[:16]
-
-
-def _checksum_of_lines(data: bytes) -> str:
-    """On Windows, git and editors may change the line ends of a file that nobody has edited."""
-    return _checksum(data.replace(b"\r\n", b"\n"))
-
-
 def _lead_to_same_path(file: Path, other: Path) -> bool:
     """Resolving a path is slow, so we first look whether these are different files. Hard links count as different."""
     with suppress(OSError):
@@ -829,7 +585,7 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
     if book.is_template or folder.resolve() == lesson.folder.resolve():
         raise BadInput(f"{folder} is where the lesson itself lives; choose another folder")
     with writing(folder):
-        changed = _changed_files(lesson, folder, lesson.files)
+        changed = book.given_files.changed(lesson.files)
         if changed and not force:
             names = ", ".join(path.name for path in changed)
             raise BadInput(
@@ -838,43 +594,12 @@ def start(lesson: Lesson, folder: Path, *, force: bool = False) -> Workbook:
         folder.mkdir(parents=True, exist_ok=True)
         for path in changed:
             book.back_up(path)
-        book.receive(lesson.files)
+        book.given_files.receive(lesson.files)
         if lesson.own:
             book.private.mkdir(exist_ok=True)
             write_whole(book.private / ORIGINAL, lesson.read("exercise.py"))
-    book.remember(**book.blank)  # This erases the results of an earlier start.
+    book.remember(**book.progress_file.blank)  # This erases the results of an earlier start.
     return book
-
-
-def _for_students(lesson: Lesson, name: str) -> bytes:
-    """A lesson's file as a student gets it."""
-    return _without_chapter_links(name, lesson.shipped_bytes(name))
-
-
-def _forms_for_students(lesson: Lesson, name: str) -> Iterator[bytes]:
-    """What an untouched copy of a lesson's file may have. Up to release 0.13.0, Markdown came with its comments."""
-    yield _for_students(lesson, name)
-    if is_markdown(name):
-        yield _without_chapter_links(name, (lesson.folder / name).read_bytes())
-
-
-def _without_chapter_links(name: str, shipped: bytes) -> bytes:
-    """The chapters are not beside a student's folder, so in a handout each link to one becomes its title in italics."""
-    if not name.endswith(".md"):
-        return shipped
-    # This matches [title](../../site/...). In 0.3.0 the chapters were in course/, and a teacher may still link there.
-    chapter_link = rb"\[([^]]+)]\(\.\./\.\./(?:site|course)/[^)]+\)"
-    return re.sub(chapter_link, rb"*\1*", shipped)
-
-
-def _changed_files(lesson: Lesson, folder: Path, names: Iterable[str]) -> list[Path]:
-    """The paths of the named files that exist in the folder but differ from what a student gets."""
-    changed = []
-    for name in names:
-        path = folder / name
-        if path.exists() and (not path.is_file() or path.read_bytes() not in _forms_for_students(lesson, name)):
-            changed.append(path)
-    return changed
 
 
 class CannotWrite(BadInput):
@@ -922,33 +647,3 @@ def lesson_meant_instead(typed: str, opened: Workbook) -> Lesson | None:
     except BadInput:  # The file belongs to no lesson, or its lesson has no such exercise.
         return None
     return None if local_lesson.name == opened.lesson.name else local_lesson
-
-
-def _is_valid_entry(name: str, value: object) -> bool:
-    """Whether an entry of state.json has the right type. An entry that this version does not know counts as valid."""
-    match name:
-        case "version":
-            return value == VERSION
-        case "passed" | "skipped" | "unsafe":
-            return _is_list_of_strings(value)
-        case "points":
-            return isinstance(value, dict) and all(isinstance(points, int | float) for points in value.values())
-        case "hints" | "reached":
-            return _is_dict_of_counts(value)
-        case "ancestors":
-            return isinstance(value, list) and all(_is_dict_of_counts(checksums) for checksums in value)
-        case "judged":
-            return isinstance(value, dict) and all(_is_dict_of_counts(counts) for counts in value.values())
-        case "versions" | "failed":
-            return isinstance(value, dict) and all(isinstance(checksum, str) for checksum in value.values())
-        case "differences":
-            return isinstance(value, dict) and all(_is_list_of_strings(lines) for lines in value.values())
-    return True
-
-
-def _is_list_of_strings(value: object) -> bool:
-    return isinstance(value, list) and all(isinstance(item, str) for item in value)
-
-
-def _is_dict_of_counts(value: object) -> bool:
-    return isinstance(value, dict) and all(isinstance(number, int) and number >= 0 for number in value.values())

@@ -82,10 +82,10 @@ def test_grade_and_pytest_mention_a_correction(lesson: Lesson):
 
 def test_a_copy_without_a_record_is_updated_but_an_authors_folder_is_not(book: Workbook):
     shutil.rmtree(book.private)
-    assert book.outdated == ()
+    assert book.given_files.outdated == ()
     add(book.lesson, "README.md", "A new requirement.\n")
-    assert book.outdated == ("README.md",)
-    assert Workbook.as_installed(book.lesson).outdated == ()
+    assert book.given_files.outdated == ("README.md",)
+    assert Workbook.as_installed(book.lesson).given_files.outdated == ()
     book.exercise.with_name("solution.py").touch()
     assert book.update_files() == {}
 

@@ -29,8 +29,8 @@ def book(tmp_path: Path) -> Workbook:
 def test_the_pass_with_a_note_is_untested_until_it_is_graded_again(book: Workbook):
     state = {"version": 1, "lesson": "12_locks", "passed": list(POINTS), "versions": book.versions, "points": POINTS}
     state |= {"hints": {"SturdyLock": 2}, "shortcomings": {"SturdyLock": [NOTE], "FencedStore": []}}
-    book.progress_file.parent.mkdir(exist_ok=True)
-    book.progress_file.write_text(json.dumps(state), "utf-8")
+    book.progress_file.path.parent.mkdir(exist_ok=True)
+    book.progress_file.path.write_text(json.dumps(state), "utf-8")
 
     assert book.verdicts["SturdyLock"] == "untested"
     assert book.passed == {"FencedStore"}
@@ -39,7 +39,7 @@ def test_the_pass_with_a_note_is_untested_until_it_is_graded_again(book: Workboo
 
     book.remember(passed=list(POINTS), versions=book.versions)
     assert book.passed == set(POINTS)
-    assert list(book.private.glob("state*")) == [book.progress_file], "the old file does not count as damaged"
+    assert list(book.private.glob("state*")) == [book.progress_file.path], "the old file does not count as damaged"
 
 
 def test_so_is_one_in_the_sites_export(book: Workbook, tmp_path: Path):

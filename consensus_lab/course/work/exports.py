@@ -9,7 +9,7 @@ from typing import Any
 from consensus_lab.course.work.ancestry import Fingerprint
 from consensus_lab.course.work.archives import EXPORT_FORMAT
 from consensus_lab.course.work.packs import ANSWERS, LESSON, MODULE, PROGRESS, Files
-from consensus_lab.grading import workbook
+from consensus_lab.grading import progress_file
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.migrations.noted_passes import has_note
@@ -78,7 +78,7 @@ def files_of_record(lesson: str, record: Record) -> Files:
     points = {name: mark.get("earned") for name, mark in marks.items() if not mark.get("partial")}
     hints = record.get("hints")
     progress = {
-        "version": workbook.VERSION,
+        "version": progress_file.VERSION,
         "lesson": lesson,
         "passed": passed,
         "versions": {name: marks[name]["version"] for name in passed},

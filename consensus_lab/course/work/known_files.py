@@ -18,9 +18,10 @@ from typing import TYPE_CHECKING, Any
 from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.course.work.archives import ABOUT
 from consensus_lab.course.work.written import answered_in, is_blank
+from consensus_lab.grading.code_versions import project_checksum
 from consensus_lab.grading.lessons import SOLUTIONS, Lesson, is_secret
 from consensus_lab.grading.projects.used_files import own_modules
-from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_checksum
+from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook
 
 if TYPE_CHECKING:
     from consensus_lab.grading.reports import Report

@@ -18,10 +18,11 @@ from pathlib import Path
 
 from consensus_lab.course.work.ancestry import Fingerprint, fingerprint, with_ancestors
 from consensus_lab.course.work.archives import ABOUT, MOST_OF_A_STUDENT
+from consensus_lab.grading.code_versions import project_checksum
 from consensus_lab.grading.lessons import named_in
 from consensus_lab.grading.originals import original_file
 from consensus_lab.grading.projects.used_files import companions
-from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook, project_checksum
+from consensus_lab.grading.workbook import ORIGIN, PRIVATE, Workbook
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.remembered import json_object

@@ -166,9 +166,9 @@ def test_a_step_keeps_an_editors_newer_save():
 def test_a_step_stays_in_the_template_while_its_only_answer_is_deleted():
     write_in_template("PromisingAcceptor")
     draft = draft_of("PromisingAcceptor")
-    progress_file = draft.book.progress_file
+    progress_file = draft.book.progress_file.path
     draft.edit(method_in(find_lesson(NAME).read("exercise.py"), "PromisingAcceptor"))
-    assert draft.book.progress_file == progress_file
+    assert draft.book.progress_file.path == progress_file
     draft.edit(OWN_PROMISE)
     assert draft.is_saved
     assert "# mine" in TEMPLATE.read_text("utf-8")

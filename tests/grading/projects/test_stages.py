@@ -258,9 +258,9 @@ def test_a_student_who_has_finished_the_lessons_goes_on_to_the_projects(
     last = next(lesson for lesson in lessons() if lesson.short == "ensemble")  # the last side trip
     book = start(last, Path(last.name))
     book.remember(passed=[exercise.name for exercise in last.exercises])
-    progress = book.progress_file.read_bytes()
+    progress = book.progress_file.path.read_bytes()
     assert present_workbook().lesson.name == "21_log"  # Project 20 would lead back to the path's beginning.
     session = LearnSession.of(book)
     session.press("n", lambda question: True)
     assert (session.book.exercise, session.exercise.name) == (Path("21_log/exercise.py"), "NoFaults")
-    assert book.progress_file.read_bytes() == progress
+    assert book.progress_file.path.read_bytes() == progress

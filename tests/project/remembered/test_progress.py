@@ -39,7 +39,7 @@ def test_the_second_start_knows_what_has_passed_and_which_hints_were_shown(book:
 
 @pytest.mark.parametrize("kind", DAMAGE)
 def test_a_damaged_file_is_replaced_and_kept(kind: str, book: Workbook) -> None:
-    damaged = damage(book.progress_file, kind)
+    damaged = damage(book.progress_file.path, kind)
     goes_on()
     assert book.progress["hints"]
     assert is_kept(damaged, book.private)
@@ -47,7 +47,7 @@ def test_a_damaged_file_is_replaced_and_kept(kind: str, book: Workbook) -> None:
 
 @pytest.mark.parametrize("encoding", ENCODINGS)
 def test_it_may_be_edited_on_windows(encoding: str, book: Workbook) -> None:
-    save_again(book.progress_file, encoding)
+    save_again(book.progress_file.path, encoding)
     goes_on()
     assert len(book.passed) == 1
 
@@ -56,7 +56,7 @@ def test_it_may_be_edited_on_windows(encoding: str, book: Workbook) -> None:
 @pytest.mark.parametrize("value", [None, "x", -1, [[]], {"Vote": -9}, {"Vote": [7]}, {"Vote": None}], ids=str)
 def test_a_fact_of_the_wrong_type_does_not_cost_what_has_passed(name: str, value: object, book: Workbook) -> None:
     fact = dict.fromkeys((each.name for each in book.lesson.exercises), value["Vote"]) if type(value) is dict else value
-    book.progress_file.write_text(json.dumps(book.progress | {name: fact}))
+    book.progress_file.path.write_text(json.dumps(book.progress | {name: fact}))
     assert len(book.hint(book.next)) == 1
     assert book.difference(book.next) == ()
     assert len(book.passed) == 1
@@ -64,7 +64,7 @@ def test_a_fact_of_the_wrong_type_does_not_cost_what_has_passed(name: str, value
 
 @pytest.mark.parametrize("fact", [{"passed": 7}, {"passed": [[]]}, {"lesson": "another"}, {"lesson": []}], ids=str)
 def test_progress_that_cannot_be_used_is_kept(fact: dict[str, object], book: Workbook) -> None:
-    book.progress_file.write_bytes(before := json.dumps(book.progress | fact).encode())
+    book.progress_file.path.write_bytes(before := json.dumps(book.progress | fact).encode())
     goes_on()
     assert not book.passed
     assert is_kept(before, book.private)
@@ -78,7 +78,9 @@ def test_an_exercise_that_the_lesson_does_not_have_is_ignored(book: Workbook) ->
 
 @pytest.mark.parametrize("obstacle", ["a folder", "a file for the folder", "newer"])
 def test_what_stands_in_its_place_is_left_there(obstacle: str, book: Workbook) -> None:
-    file = {"a folder": book.progress_file / "inside", "newer": book.progress_file}.get(obstacle, book.private)
+    file = {"a folder": book.progress_file.path / "inside", "newer": book.progress_file.path}.get(
+        obstacle, book.private
+    )
     shutil.rmtree(book.private)
     file.parent.mkdir(parents=True, exist_ok=True)
     file.write_text('{"version": 2}')
@@ -99,7 +101,7 @@ def test_a_lesson_is_graded_all_the_same(obstacle: str, tmp_path: Path, monkeypa
     monkeypatch.chdir(tmp_path)
     book = start(find_lesson("00"), Path("mine"))
     if obstacle in DAMAGE:
-        damage(book.progress_file, obstacle)
+        damage(book.progress_file.path, obstacle)
     else:
         shutil.rmtree(book.private)
         book.private.write_text("")
@@ -128,7 +130,7 @@ def test_a_backup_never_replaces_another(book: Workbook) -> None:
     ],
 )
 def test_another_lesson_leaves_the_progress_alone(command: str, book: Workbook, monkeypatch: pytest.MonkeyPatch):
-    before = book.progress_file.read_bytes()
+    before = book.progress_file.path.read_bytes()
     monkeypatch.chdir("mine")
     shutil.copyfile(find_lesson("3").template, "paxos.py")
     assert invoke(*command.split()).exit_code in (0, 1)
