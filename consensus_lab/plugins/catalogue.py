@@ -21,6 +21,7 @@ import os
 import re
 import sys
 import typing
+from annotationlib import Format, ForwardRef
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from functools import cache
@@ -567,11 +568,14 @@ def roles(name: str) -> Iterator[tuple[str, type]]:
     """The parameters of a protocol's cast that take a class, each with the class that it replaces.
 
     They are read from the annotations: ``acceptor: type[Acceptor] | None`` gives ``("acceptor", Acceptor)``.
+    A user's annotation may name something undefined, and then declares no role.
     """
-    for parameter, hint in typing.get_type_hints(protocol(name).cast).items():
+    for parameter, hint in typing.get_type_hints(protocol(name).cast, format=Format.FORWARDREF).items():
         for alternative in typing.get_args(hint):
             if typing.get_origin(alternative) is type:
-                yield parameter, typing.get_args(alternative)[0]
+                role_class = typing.get_args(alternative)[0]
+                if not isinstance(role_class, ForwardRef):
+                    yield parameter, role_class
 
 
 def free_boards() -> dict[str, FreeBoard]:
