@@ -12,7 +12,7 @@ from consensus_lab.zookeeper.client import Transaction, ZooKeeper
 from consensus_lab.zookeeper.client.errors import EXCEPTIONS
 from consensus_lab.zookeeper.connect import Client, connect
 from consensus_lab.zookeeper.connect.options import Options
-from consensus_lab.zookeeper.teaching.client_reference import GROUPS, entries
+from consensus_lab.zookeeper.teaching.client_reference import GROUPS, _must_be_awaited, _signature, entries
 from tests.site.chapters.printed_examples import both, check_examples
 
 PAGE = "client-api"
@@ -31,6 +31,15 @@ def test_every_public_call_and_every_error_is_on_the_page():
     assert all(rows[kind.__name__] == str(int(code)) for code, kind in EXCEPTIONS.items())
     assert re.search(r"`NoNodeError`[^|]*`NoNodeException`", whole)
     assert "`await zk.set(path, value, version=-1)`\n:   Set a node's data" in whole
+
+
+def test_a_call_is_described_although_its_hints_name_something_undefined():
+    def sleep(self, seconds: Misspelled = 1) -> Awaitable[Misspelled]: ...  # noqa: F821
+    def close(self) -> Misspelled: ...  # noqa: F821
+
+    assert _signature(sleep) == "(seconds=1)"
+    assert _must_be_awaited(sleep)
+    assert not _must_be_awaited(close)
 
 
 def test_a_group_that_there_is_not_fails_the_build():

@@ -122,6 +122,21 @@ def test_the_suggested_members_keep_their_order_when_a_class_gets_another_base()
     assert list(members_of(Both)) == list(members_of(Ours)) == ["cause", "code"]
 
 
+@pytest.mark.parametrize("first_line", ["from __future__ import annotations", ""], ids=["with it", "without it"])
+def test_the_suggested_members_have_their_type_hints_whatever_the_import_from_future(first_line):
+    code = """
+class Voter:
+    votes: frozenset[str]
+    leader: Misspelled | None = None
+
+    def vote(self, request: Misspelled, ctx): ...
+"""
+    names = {"__name__": "exercise"}
+    exec(first_line + code, names)
+    hints = {"leader": "Misspelled | None", "vote": "(request, ctx)", "votes": "frozenset[str]"}
+    assert members_of(names["Voter"]) == hints
+
+
 def test_the_suggested_members_do_not_depend_on_whether_a_board_has_labeled_the_message():
     @message
     class Write:
