@@ -11,7 +11,8 @@ from typing import Any
 from consensus_lab.grading.pictures.values import hidden_fields
 from consensus_lab.grading.promises import due, pools
 from consensus_lab.grading.promises.judge import LONG
-from consensus_lab.grading.promises.single_node import Short, pick, short
+from consensus_lab.grading.promises.short_forms import Short, short
+from consensus_lab.grading.promises.single_node import pick
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Address, Context, Send
 from consensus_lab.language.sentences import tr

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from consensus_lab.grading.pictures.values import own_rows, shown_part, text_of_value
 from consensus_lab.grading.promises import due, pools
-from consensus_lab.grading.promises.single_node import short
+from consensus_lab.grading.promises.short_forms import short
 from consensus_lab.grading.promises.trial import Trial
 from consensus_lab.kernel import Cast
 from consensus_lab.kernel.notation import render
