@@ -7,6 +7,7 @@
 import importlib
 import inspect
 import sys
+from annotationlib import Format
 from collections.abc import Iterator
 from enum import EnumType
 
@@ -63,7 +64,7 @@ def signature(module: str, name: str) -> str:
     if not callable(value) or isinstance(value, EnumType):
         return ""
     try:
-        parameters = inspect.signature(value).parameters.values()
+        parameters = inspect.signature(value, annotation_format=Format.STRING).parameters.values()
     except ValueError:
         return ""
     return str(inspect.Signature([shortened(parameter) for parameter in parameters])).replace("Ellipsis", "...")

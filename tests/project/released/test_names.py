@@ -3,6 +3,7 @@
 import importlib
 import inspect
 import re
+from annotationlib import Format
 from collections.abc import Iterator
 from inspect import Parameter, Signature
 from typing import Any
@@ -34,7 +35,9 @@ def lost_names(lines: list[str]) -> Iterator[str]:
         if found is None:
             yield f"{module}: {name or module}"
         elif parameters:
-            for parameter in broken_parameters(signature_from(parameters), inspect.signature(found)):
+            for parameter in broken_parameters(
+                signature_from(parameters), inspect.signature(found, annotation_format=Format.STRING)
+            ):
                 yield f"{module}: {name}({parameter}=)"
 
 

@@ -6,6 +6,7 @@ are in this one file, so that they share an ensemble.
 
 import asyncio
 import inspect
+from annotationlib import Format
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from functools import cache, partial
@@ -109,7 +110,7 @@ def test_every_recipe_of_the_lessons_is_listed() -> None:
         if "zookeeper.recipes" in file.read_text("utf-8"):
             for name, kind in classes_in(file).items():
                 is_derived = any(".zookeeper.recipes." in base.__module__ for base in kind.__mro__)
-                if is_derived or "zk" in inspect.signature(kind.__init__).parameters:
+                if is_derived or "zk" in inspect.signature(kind.__init__, annotation_format=Format.STRING).parameters:
                     recipes.add((file.parent.name, name))
     listed = {(lesson, name) for name, (lesson, _) in USES.items()}
     listed.add(("24_workers", "Program"))  # as "master" and "worker"
