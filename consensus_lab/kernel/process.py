@@ -76,16 +76,7 @@ class Process:
         for name, handler in vars(cls).items():
             for message_type, states in getattr(handler, "upon", ()):
                 new_rules.append(Rule(message_type, states, name))
-
-        rules_of_bases: list[Rule] = []
-        for base in cls.__bases__:
-            rules_of_bases += getattr(base, "RULES", ())  # a base need not be a Process
-        distinct_rules = dict.fromkeys(rules_of_bases)  # two bases may have a rule from the same ancestor
-
-        # A method that is marked again loses its inherited rules. One that is only overridden keeps them.
-        marked_methods = {rule.method for rule in new_rules}
-        inherited_rules = [rule for rule in distinct_rules if rule.method not in marked_methods]
-        cls.RULES = (*new_rules, *inherited_rules)
+        arrange_rules(cls, cls.__bases__, new_rules)
 
     def rule_for(self, message: Any) -> Rule | None:
         """Return the rule for this message in the current state. A rule that names the state takes precedence."""
@@ -141,6 +132,32 @@ class Process:
         except UnsupportedState as error:
             raise found_in(type(self).__name__, error) from None
         return duplicate
+
+
+def arrange_rules(process: type[Process], bases: Iterable[type], *additions: Iterable[Rule]) -> None:
+    """Give a new class the rules of these bases, and put each group of additions in front of those so far.
+
+    Nothing else sets `RULES`. Every class gets the rules of all its bases in this way. Code that combines classes
+    calls it again with fewer bases, so that one base does not bring back a rule that another one has changed.
+    """
+    rules_of_bases: list[Rule] = []
+    for base in bases:
+        rules_of_bases += getattr(base, "RULES", ())  # a base need not be a Process
+    rules = list(dict.fromkeys(rules_of_bases))  # two bases may have a rule from the same ancestor
+
+    for addition in additions:
+        # A method that is marked again loses its inherited rules. One that is only overridden keeps them.
+        new_rules = list(addition)
+        marked_methods = {rule.method for rule in new_rules}
+        rules = new_rules + [rule for rule in rules if rule.method not in marked_methods]
+    process.RULES = tuple(rules)
+
+
+def added_rules(kind: type) -> list[Rule]:
+    """The rules that a class has not inherited, because it marks their methods with `@upon` itself."""
+    # A mark that repeats an inherited one gives an equal rule, so only the identity tells them apart.
+    inherited = {id(rule) for base in kind.__bases__ for rule in getattr(base, "RULES", ())}
+    return [rule for rule in vars(kind).get("RULES", ()) if id(rule) not in inherited]
 
 
 def name_step_after(method: str, ctx: Context) -> None:

@@ -23,8 +23,8 @@ from consensus_lab.kernel import (
     Decide,
     Process,
     Recovered,
-    Rule,
     message,
+    upon,
 )
 from consensus_lab.protocols.replicated_log.client import Confirmation
 from consensus_lab.protocols.replicated_log.messages import (
@@ -169,12 +169,17 @@ class Application(Process):
         padding = b" " * len(log) if self._application_pads else b""
         return Compact(len(log), padding + state_of(log))
 
-    def _application_begins(self, recovered: Recovered, ctx: Context) -> None:
-        """Do nothing. This is the rule for `Recovered` if the log has none.
 
-        A node without such a rule is not told of its restart, and so the application
-        could not announce it.
-        """
+class _HearsOfRestarts(Process):
+    """Adds a rule for `Recovered` to a log that has none.
+
+    A node without such a rule is not told of its restart, and so the application could
+    not announce it.
+    """
+
+    @upon(Recovered)
+    def _application_begins(self, recovered: Recovered, ctx: Context) -> None:
+        """Do nothing."""
 
 
 @cache
@@ -188,13 +193,10 @@ def with_application(log: Any) -> Any:
         "__qualname__": log.__qualname__,
         "__doc__": log.__doc__,
     }
-    server_class: Any = type(log.__name__, (Application, log), namespace)
-    rules = list(log.RULES)
-    # A node is told of its restart only if it has a rule for that. Add an empty one.
+    bases = [Application, log]
     if not log.hears(Recovered):
-        rules.append(Rule(Recovered, (), "_application_begins"))
-    server_class.RULES = tuple(rules)
-    return server_class
+        bases.append(_HearsOfRestarts)
+    return type(log.__name__, tuple(bases), namespace)
 
 
 def server_of(

@@ -6,6 +6,7 @@ from typing import Any
 
 from consensus_lab.kernel import Address, Cast, Cost, Invariant
 from consensus_lab.kernel.cast import non_defaults, refuse_unless
+from consensus_lab.kernel.process import arrange_rules
 from consensus_lab.protocols.three_phase_commit.coordinator import Coordinator
 from consensus_lab.protocols.three_phase_commit.invariants import (
     EVENTUALLY,
@@ -147,9 +148,8 @@ def _with_late_lock(original: type[Participant]) -> type[Participant]:
     bases = (original, LateLockParticipant)
     namespace = {"__module__": original.__module__}
     combined: type[Participant] = type(original.__name__, bases, namespace)
-    # `RULES` says which method handles which message in which states. A new class gets
-    # the entries of both bases, which would bring back any that `original` has changed.
-    combined.RULES = original.RULES
+    # The rules of both bases would bring back any that `original` has changed.
+    arrange_rules(combined, [original])
     return combined
 
 

@@ -25,6 +25,7 @@ from types import CodeType
 from typing import Any, ClassVar, NamedTuple, cast
 
 from consensus_lab.kernel import Address, Append, Context, Decide, Effect, Force, Node, Send
+from consensus_lab.kernel.process import arrange_rules
 from consensus_lab.protocols.replicated_log import Submit
 from consensus_lab.protocols.zab import messages as m
 from consensus_lab.protocols.zab.peer import Peer
@@ -411,7 +412,7 @@ class OuterPoints(QuorumPeer):
     def __init_subclass__(cls, *, original: type[QuorumPeer]) -> None:
         """Make the recorded class behave exactly like the original, which a subclass would not do by default."""
         super().__init_subclass__()
-        cls.RULES = original.RULES
+        arrange_rules(cls, [original])
         cls.in_batches = original.in_batches
 
     def one_by_one(self, packets: Iterable[Any], ctx: Context) -> None:
