@@ -1,13 +1,15 @@
 """Lets a student's class replace a part of a server, such as its session tracker.
 
-The simulator and the real servers both use this. An existing object keeps its fields
-and only gets another class, so all references to it stay valid. The library's classes
-are never changed, and other servers in the same process are not affected.
+The simulator and the real servers both use this. `join` makes the class. An existing
+object keeps its fields and only changes to that class, so all references to it stay
+valid. The library's classes are never changed, and other servers in the same process
+are not affected.
 """
 
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+from consensus_lab.user_code.joining import join, latest_first
 from consensus_lab.zookeeper.core.authority import Authority
 from consensus_lab.zookeeper.core.changes import OutstandingChanges
 from consensus_lab.zookeeper.core.connection import Connection
@@ -73,10 +75,10 @@ class OwnParts:
             return original
         # A follower's session tracker is itself a subclass. Its methods come first, and
         # call the student's wherever they would have called those of `SessionTracker`.
-        bases = own if issubclass(own[0], original) else [original, *own]
-        if len(bases) == 1:
-            return bases[0]
-        return type(own[-1].__name__, tuple(bases), {})
+        layers = own if issubclass(own[-1], original) else [*own, original]
+        if len(layers) == 1:
+            return layers[0]
+        return join(_part_of(original), layers, name=own[0].__name__, module=__name__)
 
     def put_into_server(self, server: Server) -> None:
         """Make a new server run these classes for every request. Without any classes, it keeps its fast paths."""
@@ -104,20 +106,21 @@ class OwnParts:
 
     def _with_only_methods(self, original: type) -> type:
         members: dict[str, object] = {}
-        for kind in reversed(self._extensions_of(original)):
+        for kind in self._extensions_of(original):
             members |= {name: member for name, member in vars(kind).items() if callable(member)}
         return type(original.__name__, (original,), members)
 
     def _extensions_of(self, original: type) -> list[type]:
-        """The classes that `original` lacks and that fit it, the latest one first."""
-        part = next((base for base in original.__mro__ if base in REPLACEABLE), original)
-        extensions = []
-        for kind in reversed(self.classes):
-            others = [other for other in self.classes if other is not kind]
-            is_included = any(issubclass(other, kind) for other in (original, *others))
-            if issubclass(kind, part) and not is_included:
-                extensions.append(kind)
-        return extensions
+        """The classes that `original` lacks and that fit it, the latest one last."""
+        part = _part_of(original)
+        fitting = [kind for kind in self.classes if issubclass(kind, part)]
+        lacking = [kind for kind in fitting if not issubclass(original, kind)]
+        return latest_first(lacking)[::-1]
+
+
+def _part_of(kind: type) -> Any:
+    """The replaceable class from which this one derives, or else the class itself."""
+    return next((base for base in kind.__mro__ if base in REPLACEABLE), kind)
 
 
 NO_PARTS = OwnParts()

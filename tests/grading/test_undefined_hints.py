@@ -5,7 +5,6 @@ A student's file works the same with and without ``from __future__ import annota
 
 import re
 from pathlib import Path
-from types import CellType
 
 import pytest
 from click.testing import CliRunner
@@ -19,7 +18,7 @@ from consensus_lab.grading.pictures.recording import _named
 from consensus_lab.grading.promises.missing_calls import add_advice
 from consensus_lab.grading.tasks import available_calls
 from consensus_lab.user_code.user_modules import load_module
-from consensus_lab.zookeeper.serve.ensemble.user_rules import copy_for_class
+from consensus_lab.user_code.wrapping import wrap_rules
 from tests.grading.lessons import started
 
 HINT = re.compile(r"(?<=: )(?:Context|Request|Address|bool)\b|(?<=-> )None")
@@ -44,8 +43,10 @@ def test_the_picture_of_a_failure_names_its_arguments():
     assert _named(rule, [1], {}) == {"message": 1}
 
 
-def test_a_real_server_can_take_it_over():
-    assert copy_for_class(rule, CellType(object))(None, 1) == 2
+def test_it_can_be_watched():
+    kind = type("Mine", (), {"rule": rule})
+    wrap_rules(kind, {"rule": lambda rule, arguments, keywords: rule(*arguments)})
+    assert kind().rule(1) == 2
 
 
 @pytest.mark.long

@@ -6,7 +6,6 @@ student has written. So the user's methods are wrapped for a while, and those of
 
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
-from functools import wraps
 from types import FunctionType
 from typing import Any, NamedTuple
 
@@ -16,6 +15,7 @@ from consensus_lab.kernel import Cast
 from consensus_lab.kernel.cast import PACKAGE_PREFIX
 from consensus_lab.kernel.failure import is_users_file
 from consensus_lab.language.sentences import in_clauses, tr
+from consensus_lab.user_code.wrapping import Arguments, Keywords, Method, wrap_rules
 
 FOR_SCREENS = {"displays", "facts", "waits_for", "arrival", "deed"}
 """Methods that only describe a process to a reader. A search is not expected to run them."""
@@ -42,9 +42,8 @@ def unused_rules(cast: Cast) -> Iterator[Callable[[], set[str]]]:
 
     RAN.clear()  # each wrapped method adds its name to this set when it runs
     with ExitStack() as undo:
-        for owner, name, method in rules:
-            undo.callback(setattr, owner, name, method)
-            setattr(owner, name, _reporting_calls(method, RAN.add))
+        for rule in rules:
+            undo.enter_context(wrap_rules(rule.owner, {rule.name: _note_as_run}))
         yield names_of_unused
 
 
@@ -86,15 +85,9 @@ def _names_of_rules(cls: type) -> set[str]:
     return (library_names - FOR_SCREENS) | handler_names  # methods that only draw need not run
 
 
-def _reporting_calls(method: FunctionType, report: Callable[[str], None]) -> Callable[..., Any]:
-    """Wrap a method so that it reports its name whenever it is called."""
-
-    @wraps(method)
-    def wrapper(*arguments: Any, **keywords: Any) -> Any:
-        report(method.__qualname__)
-        return method(*arguments, **keywords)
-
-    return wrapper
+def _note_as_run(rule: Method, arguments: Arguments, keywords: Keywords) -> Any:
+    RAN.add(rule.__qualname__)
+    return rule(*arguments, **keywords)
 
 
 class RanInTimers(dict[LocalState, set[Any]]):

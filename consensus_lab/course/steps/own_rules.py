@@ -7,10 +7,9 @@ A project says in its tests how it is run: see `Lesson.board`.
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
 from functools import cache
 from inspect import getattr_static
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from consensus_lab.course.steps.exercise_code import ExerciseCode
 from consensus_lab.grading.admission import Additions, admit
@@ -25,6 +24,7 @@ from consensus_lab.plugins.catalogue import RECIPE, make_cast, part_of, roles
 from consensus_lab.plugins.descriptor import Descriptor, descriptor, descriptors
 from consensus_lab.scenarios.free.boards import anew, free_board, variants
 from consensus_lab.scenarios.scenario import Scenario
+from consensus_lab.user_code.joining import join
 from consensus_lab.user_code.user_modules import is_recipe
 from consensus_lab.whole_files import write_whole
 
@@ -355,11 +355,10 @@ def live_command(book: Workbook) -> list[str]:
 def without(kind: type, rules: Sequence[str]) -> type:
     """A subclass of a learner's class that has the library's versions of these rules again."""
     base = Additions(kind).base
-    members = {rule: getattr_static(base, rule) for rule in rules}
-    subclass: Any = type(kind.__name__, (kind,), {"__module__": kind.__module__, **members})
-    if issubclass(kind, Process):
-        subclass.RULES = kind.RULES  # The marks of `@upon` on the library's methods would change their order.
-    return subclass  # type: ignore[no-any-return]
+    subclass: type = join(kind, ())
+    for rule in rules:
+        setattr(subclass, rule, getattr_static(base, rule))
+    return subclass
 
 
 def listing(name: str, module: str, classes: Sequence[type], rules: Sequence[str] = ()) -> type:
@@ -374,12 +373,4 @@ def joined(
 ) -> type[Process]:
     """Make one class of several that each replace some rules of `base`. Raises BadInput if they get in the way."""
     admit(classes, rules)
-    kind: type[Process] = dataclass(type(name, (*classes, base), {"__module__": module}))
-    # Python would list the rules of the first class first, including those that `base` has replaced with its own.
-    added_rules = [rule for part in classes for rule in part.RULES if rule not in _inherited_rules(part)]
-    kind.RULES = (*added_rules, *base.RULES)
-    return kind
-
-
-def _inherited_rules(kind: type[Process]) -> Sequence[object]:
-    return getattr(Additions(kind).base, "RULES", ())
+    return join(base, classes[::-1], name=name, module=module)  # In a stored file, the first class counts.

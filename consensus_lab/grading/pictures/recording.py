@@ -8,7 +8,6 @@ import inspect
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from dataclasses import dataclass, field
-from functools import wraps
 from typing import Any
 
 from consensus_lab.grading.pictures.paths import PathTracer
@@ -19,6 +18,7 @@ from consensus_lab.grading.runner.probes import tracing
 from consensus_lab.kernel import Address, Context
 from consensus_lab.kernel.context import Effect
 from consensus_lab.kernel.introspection import signature_of
+from consensus_lab.user_code.wrapping import Arguments, Keywords, Method, wrap_rules
 
 
 @dataclass
@@ -81,9 +81,8 @@ class Recording:
         """Play the case with a recorder around each of the student's rules. Return the error that ends it."""
         assert failed.played is not None
         requirement, arguments = failed.played
-        with ExitStack() as recorders:
-            for rule in rules:
-                recorders.enter_context(_wrapped(failed.kind, rule, self._recorder))
+        recorders = {rule: self._record for rule in rules if _is_plain_method(failed.kind, rule)}
+        with wrap_rules(failed.kind, recorders):
             try:
                 requirement(self.trial, **arguments)
             except (Exception, Broken) as error:
@@ -118,24 +117,21 @@ class Recording:
         with self._during(moment):
             node.process.receive(message, ctx)
 
-    def _recorder(self, rule: Callable[..., object]) -> Callable[..., object]:
-        """Return a method that calls the student's `rule`, and records the call."""
-
-        @wraps(rule)
-        def recorded(judged: object, *arguments: object, **keywords: object) -> object:
-            with ExitStack() as stack:
-                moment = self._running
-                if moment is None:  # The call is no part of a node's step, or of another call.
-                    moment = self._call(rule, judged, arguments, keywords)
-                    stack.enter_context(self._during(moment))
-                elif moment.node and len(self.moments) - 1 == self._focus and not self._has_entered_rule:
-                    self._enter_rule(moment, _named(rule, arguments, keywords))
-                moment.result = rule(judged, *arguments, **keywords)
-                moment.rule = rule.__name__
-                moment.has_returned = True
-                return moment.result
-
-        return recorded
+    def _record(self, rule: Method, all_arguments: Arguments, keywords: Keywords) -> object:
+        """Call the student's `rule`, and record the call."""
+        judged = all_arguments[0]
+        arguments = all_arguments[1:]
+        with ExitStack() as stack:
+            moment = self._running
+            if moment is None:  # The call is no part of a node's step, or of another call.
+                moment = self._call(rule, judged, arguments, keywords)
+                stack.enter_context(self._during(moment))
+            elif moment.node and len(self.moments) - 1 == self._focus and not self._has_entered_rule:
+                self._enter_rule(moment, _named(rule, arguments, keywords))
+            moment.result = rule(judged, *arguments, **keywords)
+            moment.rule = rule.__name__
+            moment.has_returned = True
+            return moment.result
 
     def _call(
         self, rule: Callable[..., object], judged: object, arguments: tuple[object, ...], keywords: dict[str, object]
@@ -186,19 +182,7 @@ def _named(rule: Callable[..., object], arguments: Sequence[object], keywords: d
     return dict(zip(parameters, arguments, strict=False)) | keywords
 
 
-@contextmanager
-def _wrapped(kind: type, name: str, wrap: Callable[[Any], object]) -> Iterator[None]:
-    """Wrap a method of the student's class during this block. Anything but a plain method is left alone."""
+def _is_plain_method(kind: type, name: str) -> bool:
+    """Whether this method takes the judged object, and has done its work when it returns."""
     method = inspect.getattr_static(kind, name, None)
-    if not inspect.isfunction(method) or inspect.iscoroutinefunction(method):
-        yield
-        return
-    is_inherited = name not in vars(kind)
-    setattr(kind, name, wrap(method))
-    try:
-        yield
-    finally:
-        if is_inherited:
-            delattr(kind, name)
-        else:
-            setattr(kind, name, method)
+    return inspect.isfunction(method) and not inspect.iscoroutinefunction(method)

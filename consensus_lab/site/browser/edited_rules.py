@@ -19,10 +19,12 @@ from typing import Any, NamedTuple
 from consensus_lab.check.shared_state import RAN
 from consensus_lab.kernel import Cast, Process
 from consensus_lab.kernel.context import Rule, TimeLimit
+from consensus_lab.kernel.process import arrange_rules
 from consensus_lab.kernel.python_errors import explained
 from consensus_lab.language.sentences import in_clauses, tr
 from consensus_lab.migrations.moved_modules import with_present_imports
 from consensus_lab.site.browser.editable_rules import Editable, function_in
+from consensus_lab.user_code.joining import join
 
 FILE = "your rule"
 """The file name that the reader's text has in tracebacks."""
@@ -122,11 +124,11 @@ class Edits:
         for owner, rules in self.changed_triggers:
             if issubclass(original, owner):
                 edited_rules += rules
-        edited_methods = {rule.method for rule in edited_rules}
-        subclass: Any = type(original.__name__, (original,), {"__module__": original.__module__})
-        kept_rules = [rule for rule in original.RULES if rule.method not in edited_methods]
-        subclass.RULES = (*edited_rules, *kept_rules)
-        return subclass if edited_rules else original
+        if not edited_rules:
+            return original
+        subclass = join(original, ())
+        arrange_rules(subclass, [original], edited_rules)
+        return subclass
 
     def _add(self, rule: Editable, text: str) -> None:
         """Compile the reader's text for one rule, and record the patches that put it in place. Raises BadRule."""

@@ -3,6 +3,7 @@
 from collections import defaultdict
 from dataclasses import replace
 from functools import cache
+from types import CellType, FunctionType
 
 import pytest
 from hypothesis import example, given, settings
@@ -45,16 +46,25 @@ from consensus_lab.zookeeper.quorum.batches import (
     with_missed,
 )
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
-from consensus_lab.zookeeper.serve.ensemble.user_rules import put_upon
 from tests.protocols.zab.running import assert_memory_is_disk, checked, leader_of, mended, settle, take
 
 OF_BATCHES = """ON_CONNECTION in_batches propose_batch hear_acks commit follow_proposals follow_commits observe_batch
     catch_up_with persist_history takes_batches one_by_one queue_proposal queue_commit is_in_snapshot
     continues see_any"""
-METHODS = {name: getattr(QuorumPeer, name) for name in OF_BATCHES.split()}
 
 
-class BatchPeer(put_upon(ChangingPeer, QuorumPeer, METHODS)):
+def with_members_for_batches(server: type) -> type:
+    """A subclass with copies of those members of `QuorumPeer`, in which ``super()`` leads to `server`."""
+    class_cell = CellType()
+    members = {name: getattr(QuorumPeer, name) for name in OF_BATCHES.split()}
+    for name, member in members.items():
+        if isinstance(member, FunctionType) and member.__closure__:
+            members[name] = FunctionType(member.__code__, member.__globals__, name, member.__defaults__, (class_cell,))
+            vars(members[name]).update(vars(member))  # the marks of `@upon`
+    return type("WithBatches", (server,), {**members, "__classcell__": class_cell})
+
+
+class BatchPeer(with_members_for_batches(ChangingPeer)):
     """The lessons' server, which replicates a counter, with a real server's methods for batches."""
 
     def queue(self, learner, packets, ctx):

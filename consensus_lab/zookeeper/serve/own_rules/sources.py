@@ -107,4 +107,4 @@ def _own_members(kind: type) -> dict[str, object]:
     for base in reversed(kind.__mro__):
         if not is_of_the_library(base):
             members |= own_attributes(base)
-    return {name: member for name, member in members.items() if not name.startswith("__")}
+    return members

@@ -11,8 +11,7 @@ import time
 import traceback
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from functools import wraps
-from inspect import getattr_static, unwrap
+from inspect import unwrap
 from pathlib import Path
 from traceback import FrameSummary
 from typing import Any, NoReturn
@@ -25,7 +24,9 @@ from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.escaping import shortened
 from consensus_lab.language.sentences import in_english, tr
+from consensus_lab.user_code.joining import join
 from consensus_lab.user_code.time_limit import IDLE, PATIENCE, rule_limit, too_long
+from consensus_lab.user_code.wrapping import Arguments, Keywords, Method, wrap_rules
 from consensus_lab.zookeeper.own_parts import OwnParts
 from consensus_lab.zookeeper.quorum.peer import QuorumPeer
 from consensus_lab.zookeeper.serve.ensemble.user_rules import server_of
@@ -54,9 +55,9 @@ def watched(sources: Sequence[ClassSource], folder: Path | None) -> Iterator[tup
             if is_peer(kind):
                 of_peer |= own_counts
             else:
-                parts.append(_watched_subclass(kind, own_counts))
+                parts.append(_with_counts(kind, own_counts))
         # A subclass of `QuorumPeer` takes no shortcut for batches, so its rules see every write.
-        peer = _watched_subclass(server_of(filter(is_peer, classes)), of_peer)
+        peer = _with_counts(server_of(filter(is_peer, classes)), of_peer)
         try:
             yield peer, OwnParts(parts)
         except ServeError, BadInput:
@@ -68,67 +69,62 @@ def watched(sources: Sequence[ClassSource], folder: Path | None) -> Iterator[tup
             ) from error
 
 
-def _watched_subclass[T](kind: type[T], counts: Mapping[str, memoryview]) -> type[T]:
-    members: dict[str, object] = {"__module__": kind.__module__}
-    for rule, count in counts.items():
-        members[rule] = WatchedRule(kind, rule, count).as_method()
-    return type(kind.__name__, (kind,), members)
+def _with_counts[T](kind: type[T], counts: Mapping[str, memoryview]) -> type[T]:
+    """Return a subclass in which a `WatchedRule` makes each call of these rules. `kind` itself may be the library's."""
+    subclass = join(kind, ())
+    wrap_rules(subclass, {rule: WatchedRule(rule, count).watch for rule, count in counts.items()})
+    return subclass
 
 
 class WatchedRule:
     """One rule of a user's. The time limit applies to the methods of this class, and so to each call of the rule."""
 
-    def __init__(self, kind: type, name: str, count: memoryview) -> None:
+    def __init__(self, name: str, count: memoryview) -> None:
         self._name = name
-        self._function = getattr(kind, name)
-        self._takes_self = not isinstance(getattr_static(kind, name), staticmethod | classmethod)
         self._count = count
         self._main_thread = threading.get_ident()
 
-    def as_method(self) -> object:
-        @wraps(self._function, updated=())  # Without the marks of `@upon`, the subclass inherits the rules in order.
-        def method(*arguments: Any, **named: Any) -> Any:
-            if threading.get_ident() == self._main_thread:
-                return self._call(arguments, named)
-            with self._limit_in_this_thread():
-                return self._call(arguments, named)
+    def watch(self, rule: Method, arguments: Arguments, keywords: Keywords) -> Any:
+        if threading.get_ident() == self._main_thread:
+            return self._call(rule, arguments, keywords)
+        with self._limit_in_this_thread(rule):
+            return self._call(rule, arguments, keywords)
 
-        return method if self._takes_self else staticmethod(method)
-
-    def _call(self, arguments: tuple[Any, ...], named: dict[str, Any]) -> Any:
+    def _call(self, rule: Method, arguments: Arguments, keywords: Keywords) -> Any:
         self._count[0] += 1
         began = time.monotonic()
         try:
-            return self._function(*arguments, **named)
+            return rule(*arguments, **keywords)
         except TimeLimit as error:
             if time.monotonic() - began < PATIENCE / 2:
                 raise  # This call is short, so the loop is in a rule that keeps calling this one.
-            self._stop(self._was_stopped(str(error)), traceback.extract_tb(error.__traceback__)[1:])
+            self._stop(rule, self._was_stopped(str(error)), traceback.extract_tb(error.__traceback__)[1:])
         except WrongReturn as error:
             _end_process(f"rule {error}")
         except (Exception, SystemExit) as error:
             if isinstance(error, ServeError) or (isinstance(error, KeeperError) and self._name in MAY_REFUSE):
                 raise
-            text = shortened(f"{type(error).__name__}: {self._text_of(error, arguments)}")
+            text = shortened(f"{type(error).__name__}: {self._text_of(rule, error, arguments)}")
             with in_english():  # like the whole log; a screen that shows this sentence translates it
                 problem = tr("rule {rule} raised {error}", rule=self._name, error=text)
-            self._stop(problem, traceback.extract_tb(error.__traceback__)[1:])
+            self._stop(rule, problem, traceback.extract_tb(error.__traceback__)[1:])
 
-    def _text_of(self, error: BaseException, arguments: Sequence[object]) -> str:
+    def _text_of(self, rule: Method, error: BaseException, arguments: Sequence[object]) -> str:
         """A server combines many classes under the name of one, so we name the class that has this rule instead."""
         text = error_text(error)
-        owner, _, _ = getattr(self._function, "__qualname__", "").rpartition(".")
+        owner, _, _ = getattr(rule, "__qualname__", "").rpartition(".")
         if owner and arguments and isinstance(error, AttributeError) and error.obj is arguments[0]:
             return text.replace(f"'{type(error.obj).__name__}' object", f"'{owner}' object")
         return text
 
     @contextmanager
-    def _limit_in_this_thread(self) -> Iterator[None]:
+    def _limit_in_this_thread(self, rule: Method) -> Iterator[None]:
         """The usual time limit can interrupt only the main thread, but a server also reads its logs in others."""
         thread = threading.get_ident()
 
         def stop() -> None:
-            self._stop(self._was_stopped(too_long(IDLE)), traceback.extract_stack(sys._current_frames()[thread]))
+            frames = traceback.extract_stack(sys._current_frames()[thread])
+            self._stop(rule, self._was_stopped(too_long(IDLE)), frames)
 
         timer = threading.Timer(IDLE, stop)
         timer.start()
@@ -141,8 +137,8 @@ class WatchedRule:
         with in_english():
             return tr("rule {rule} was stopped: {reason}", rule=self._name, reason=reason)
 
-    def _stop(self, problem: str, frames: Sequence[FrameSummary]) -> NoReturn:
-        code = unwrap(self._function).__code__
+    def _stop(self, rule: Method, problem: str, frames: Sequence[FrameSummary]) -> NoReturn:
+        code = unwrap(rule).__code__
         own_frames: list[FrameSummary] = []
         for frame in frames:
             if own_frames and frame.filename == __file__:

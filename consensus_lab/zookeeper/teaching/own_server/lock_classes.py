@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from consensus_lab.grading.admission import admit
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
+from consensus_lab.user_code.joining import join
 from consensus_lab.user_code.time_limit import time_limit
 from consensus_lab.zookeeper.client import ZooKeeper, write
 from consensus_lab.zookeeper.recipes.locks import Lock, WriteLock
@@ -25,7 +26,7 @@ class WritingLock(WriteLock):
 def lock_and_store(sources: Sequence[ClassSource], module: str = __name__) -> tuple[type[Lock], type[Store]]:
     """Run the learner's code, and return the classes `MyLock` and `MyStore` of this module. Raises BadInput."""
     with time_limit(LOAD_WITHIN):
-        classes = [source.load() for source in reversed(sources)]
+        classes = [source.load() for source in sources]
     for kind in classes:
         if not issubclass(kind, Lock | Store):
             raise BadInput(tr("{exercise} must keep the base class that the lesson gave it.", exercise=kind.__name__))
@@ -34,6 +35,6 @@ def lock_and_store(sources: Sequence[ClassSource], module: str = __name__) -> tu
     rules = [rule for source in sources for rule in source.rules]
     admit(locks, rules)
     admit(stores, rules)
-    lock = type("MyLock", (*locks, WritingLock), {"__module__": module})
-    store = type("MyStore", (*stores, Store), {"__module__": module})
+    lock = join(WritingLock, locks, name="MyLock", module=module)
+    store = join(Store, stores, name="MyStore", module=module)
     return lock, store

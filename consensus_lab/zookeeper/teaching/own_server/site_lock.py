@@ -11,7 +11,7 @@ import traceback
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from inspect import getattr_static
+from functools import partial
 from pathlib import Path
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
@@ -28,6 +28,7 @@ from consensus_lab.sim import RuleFailed, World
 from consensus_lab.sim.faults import Crash, Pause, Reset, Resume
 from consensus_lab.sim.moves import Deliver, StartHeartbeats, Submit
 from consensus_lab.sim.pickers import Seeded, steps_of
+from consensus_lab.user_code.wrapping import Arguments, Keywords, Method, wrap_rules
 from consensus_lab.zookeeper.client import NodeExistsError, ZooKeeper, again, enter, leave, write
 from consensus_lab.zookeeper.client.states import KeeperState
 from consensus_lab.zookeeper.core.database import Database
@@ -267,13 +268,13 @@ class LockRun:
         self.mishaps: list[Mishap] = []  # those after which the experiments can go on
         lock_class, store_class = lock_and_store(own.sources)
         for kind in (lock_class, store_class):
-            self._follow_calls(kind, [rule.name for rule in LOCK_RULES])
+            wrap_rules(kind, {rule.name: partial(self._note_call, rule.name) for rule in LOCK_RULES})
         server_classes = []
         if servers is not None:
             own.written |= servers.written
             server_classes = servers.classes()
             for kind, source in zip(server_classes, servers.sources, strict=True):
-                self._follow_calls(kind, source.rules)
+                wrap_rules(kind, {name: partial(self._note_call, name) for name in source.rules})
         self.world = World.of(_cast(lock_class, store_class, OwnParts(server_classes))).take(StartHeartbeats())
         self.facts = Facts()
         self.moments: list[Json] = []
@@ -281,21 +282,10 @@ class LockRun:
         self._client_of_session: dict[int, Address] = {}
         self._asking: set[Address] = set()  # the clients that have been told to take the lock
 
-    def _follow_calls(self, kind: type, rules: Sequence[str]) -> None:
-        """Note each call of these rules of a class, so that the run never credits or blames one that has not run."""
-
-        def noting(name: str, rule: Callable[..., object]) -> Callable[..., object]:
-            def call(*arguments: object, **keywords: object) -> object:
-                self.called.add(name)
-                return rule(*arguments, **keywords)
-
-            return call
-
-        for name in rules:
-            if hasattr(kind, name):
-                method = noting(name, getattr(kind, name))
-                takes_self = not isinstance(getattr_static(kind, name), staticmethod | classmethod)
-                setattr(kind, name, method if takes_self else staticmethod(method))
+    def _note_call(self, name: str, rule: Method, arguments: Arguments, keywords: Keywords) -> object:
+        """Note that a rule is called, so that the run never credits or blames one that has not run."""
+        self.called.add(name)
+        return rule(*arguments, **keywords)
 
     def credits(self) -> list[str]:
         """Sentences that say whose rules have run."""

@@ -10,7 +10,8 @@ picture is still true.
 
 import traceback
 from collections.abc import Callable, Sequence
-from functools import partial, wraps
+from dataclasses import dataclass
+from functools import partial
 from types import FunctionType
 from typing import Any
 
@@ -20,10 +21,10 @@ from consensus_lab.kernel.python_errors import error_text
 from consensus_lab.language.escaping import one_line, shortened
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.user_code.time_limit import call_with_limit
+from consensus_lab.user_code.wrapping import Arguments, Keywords, Method, Watcher, wrap_rules
 from consensus_lab.zookeeper.serve.ensemble.user_rules import layers_of, own_attributes, with_rules
 from consensus_lab.zookeeper.teaching.recordings.forgetting import ForgetfulStandIn
 
-Method = Callable[..., Any]
 Warn = Callable[[str], None]
 
 
@@ -31,46 +32,45 @@ def stand_in_with(classes: Sequence[type], warn: Warn) -> type[ForgetfulStandIn]
     """Return the class of a stand-in with the rules of these classes. `warn` is told once of each rule that fails."""
     if not classes:
         return ForgetfulStandIn
-    unguarded = with_rules(ForgetfulStandIn, classes)
+    stand_in = with_rules(ForgetfulStandIn, classes)
     layers = [layer for user_class in classes for layer in layers_of(user_class)]
-    namespace: dict[str, Any] = {"__module__": unguarded.__module__}
+    guards: dict[str, Watcher] = {}
     for layer in layers:
         for name, attribute in own_attributes(layer).items():
             if isinstance(attribute, FunctionType):
-                namespace[name] = _guarded(getattr(unguarded, name), _library_method(unguarded, name, layers), warn)
-    return type(unguarded.__name__, (unguarded,), namespace)
+                guards[name] = _RuleGuard(_library_method(stand_in, name, layers), warn).watch
+    wrap_rules(stand_in, guards)
+    return stand_in
 
 
 def _library_method(stand_in: type, name: str, layers: Sequence[type]) -> Method | None:
     """Return the method that the user's `layers` have replaced, or None if it is a new one, such as a helper."""
-    users_modules = {layer.__module__ for layer in layers}
-    library = next(base for base in stand_in.__mro__ if base.__module__ not in users_modules)
-    method: Method | None = getattr(library, name, None)
-    return method
+    owners = (base for base in stand_in.__mro__ if base not in layers and name in vars(base))
+    return next((getattr(owner, name) for owner in owners), None)
 
 
-def _guarded(rule: Method, fallback: Method | None, warn: Warn) -> Method:
-    """Return a method that runs the rule under a time limit, or the fallback once the rule has failed."""
-    has_failed = False
+@dataclass
+class _RuleGuard:
+    """Runs one rule under a time limit, or the fallback once the rule has failed."""
 
-    @wraps(rule, updated=())  # Without the marks of `@upon`, the subclass inherits the rules in their order.
-    def run(*arguments: Any, **keywords: Any) -> Any:
-        nonlocal has_failed
-        if has_failed and fallback is not None:
-            return fallback(*arguments, **keywords)
+    fallback: Method | None
+    warn: Warn
+    has_failed: bool = False
+
+    def watch(self, rule: Method, arguments: Arguments, keywords: Keywords) -> Any:
+        if self.has_failed and self.fallback is not None:
+            return self.fallback(*arguments, **keywords)
         try:
             return call_with_limit(partial(rule, *arguments, **keywords))
         except (Exception, TimeLimit, SystemExit) as error:
-            if fallback is None:
+            if self.fallback is None:
                 raise
             # A stand-in that lags may get a message that makes no sense to it. Then the library's version raises, too,
             # and the learner is not blamed.
-            result = fallback(*arguments, **keywords)
-            has_failed = True
-            warn(_failure_sentence(rule.__name__, error))
+            result = self.fallback(*arguments, **keywords)
+            self.has_failed = True
+            self.warn(_failure_sentence(rule.__name__, error))
             return result
-
-    return run
 
 
 def _failure_sentence(rule: str, error: BaseException) -> str:
