@@ -26,6 +26,7 @@ from consensus_lab.kernel import (
     message,
     upon,
 )
+from consensus_lab.kernel.process import arrange_rules
 from consensus_lab.protocols.replicated_log.client import Confirmation
 from consensus_lab.protocols.replicated_log.messages import (
     Compact,
@@ -170,7 +171,7 @@ class Application(Process):
         return Compact(len(log), padding + state_of(log))
 
 
-class _HearsOfRestarts(Process):
+class _RestartingApplication(Application):
     """Adds a rule for `Recovered` to a log that has none.
 
     A node without such a rule is not told of its restart, and so the application could
@@ -193,10 +194,10 @@ def with_application(log: Any) -> Any:
         "__qualname__": log.__qualname__,
         "__doc__": log.__doc__,
     }
-    bases = [Application, log]
-    if not log.hears(Recovered):
-        bases.append(_HearsOfRestarts)
-    return type(log.__name__, tuple(bases), namespace)
+    application = Application if log.hears(Recovered) else _RestartingApplication
+    server_class = type(log.__name__, (application, log), namespace)
+    arrange_rules(server_class, [log, application])  # Reports list the log's first.
+    return server_class
 
 
 def server_of(
