@@ -10,7 +10,7 @@ from click.testing import CliRunner
 from consensus_lab.cli import learn_session, main
 from consensus_lab.cli.learn_session import LearnSession
 from consensus_lab.grading.findings import Finding, Refuted
-from consensus_lab.grading.lessons import find_lesson, lessons
+from consensus_lab.grading.lessons import find_lesson
 from consensus_lab.grading.workbook import Workbook, start
 from consensus_lab.language.catalogue import CHOSEN, choose
 from consensus_lab.language.sentences import speak, tr
@@ -100,7 +100,7 @@ def test_a_finished_lesson_says_what_was_judged_in_each_exercise_that_has_passed
 
 
 def test_after_the_last_lesson_no_next_one_is_named(tmp_path: Path):
-    last = lessons()[-1]
+    last = find_lesson("workers")
     book = start(last, tmp_path / last.name)
     book.remember(passed=[exercise.name for exercise in last.exercises])
     session = LearnSession.of(book)

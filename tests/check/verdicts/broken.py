@@ -5,7 +5,7 @@ from typing import Any
 
 from consensus_lab.kernel import Context, Process, upon
 from consensus_lab.kernel.quorum import Majority
-from consensus_lab.protocols import atomic_commit
+from consensus_lab.protocols import atomic_commit, single_decree
 from consensus_lab.protocols.copies.copy import AvailableCopy, ConsistentCopy
 from consensus_lab.protocols.election.peer import Peer as Elector
 from consensus_lab.protocols.multi_paxos import messages as slots
@@ -173,3 +173,18 @@ class DecidesAlone(Process):
 class AbortsAtOnce(DecidesAlone):
     def begin(self, begin: Any, ctx: Context) -> None:
         ctx.decide(atomic_commit.Abort())
+
+
+@dataclass
+class DecidesEveryProposal(Process):
+    me: str
+    servers: tuple[str, ...]
+
+    @upon(single_decree.Propose)
+    def propose(self, proposal: single_decree.Propose, ctx: Context) -> None:
+        ctx.decide(proposal.value)
+
+
+class DecidesItsName(DecidesEveryProposal):
+    def propose(self, proposal: single_decree.Propose, ctx: Context) -> None:
+        ctx.decide(self.me)

@@ -134,6 +134,8 @@ REFUTERS = [
     ),
     *refuting(COMMIT, "ANSWERED", server=broken.AbortsAtOnce, servers=2),
     *refuting(COMMIT, "USEFUL", bound=CALM, server=broken.AbortsAtOnce, servers=2, punctual=True),
+    *refuting("single-decree", "AGREEMENT", bound=CALM, server=broken.DecidesEveryProposal),
+    *refuting("single-decree", "VALIDITY", bound=CALM, server=broken.DecidesItsName),
     *refuting("zookeeper", "ALONE", bound=CALM, recipe=broken.enters_without_a_lock),
     *refuting("zookeeper", "NO-ERROR", bound=CALM, recipe=broken.reads_what_is_not_there, clients=1),
     *refuting("zookeeper", "FENCED", bound=CALM, recipe=broken.writes_with_an_older_number, clients=1, store="plain"),

@@ -55,7 +55,12 @@ def members_of(kind: object) -> set[str]:
         for name in list(vars(base)):
             # A message's words are loaded on first use. A placeholder for which there are none disappears then.
             getattr(base, name, None)
-    return {name for base in ours for name in (*vars(base), *inspect.get_annotations(base, format=Format.STRING)) if name[0] != "_"}
+    return {
+        name
+        for base in ours
+        for name in (*vars(base), *inspect.get_annotations(base, format=Format.STRING))
+        if name[0] != "_"
+    }
 
 
 def signature(module: str, name: str) -> str:
