@@ -46,6 +46,10 @@ class SuggestsBeforeItWrites(Rotating):
         else:
             super().write(record, ctx)
 
+    def count(self, ack, ctx):
+        if self.has_voted_in_round:
+            super().count(ack, ctx)
+
 
 @bug("Rivals")
 class ElectsAnybody(Raft):
