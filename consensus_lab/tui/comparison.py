@@ -13,6 +13,7 @@ from rich.text import Text
 from textual.app import ComposeResult
 from textual.binding import Binding, BindingType
 from textual.containers import Horizontal, Vertical
+from textual.screen import ModalScreen
 from textual.widgets import Footer, Static
 
 from consensus_lab.board.deck import Deck, StoryNarration
@@ -33,7 +34,7 @@ from consensus_lab.scenarios.progress import as_blocked, blocked
 from consensus_lab.scenarios.script_runner import Unmet, switched_on
 from consensus_lab.sim import Submit, World, WorldStep
 from consensus_lab.tui.board.model import BoardModel
-from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, Line, Sheet, SheetOverlay
 from consensus_lab.tui.colours import colours_of
 from consensus_lab.tui.opening import open_session
 from consensus_lab.tui.screens.dialog import Overlay
@@ -219,7 +220,7 @@ KEYS: list[BindingType] = [
 """The keys of both screens below. They only move through the two runs, and change neither."""
 
 
-class CompareScreen(Overlay):
+class CompareScreen(ModalScreen[None], Overlay):
     """Shows two space-time diagrams side by side. Each key moves both runs, and the first difference is marked."""
 
     DEFAULT_CLASSES = "compare"
@@ -383,7 +384,7 @@ class TwoBoards:
         return heading.add(picture).add(caption)
 
 
-class CompareBoards(SheetScreen):
+class CompareBoards(SheetOverlay):
     """The screen that shows `TwoBoards`."""
 
     BINDINGS = [*KEYS, ("down", "scroll(1)"), ("up", "scroll(-1)")]

@@ -76,7 +76,7 @@ GROUPS: Groups = {
         Key("E", "save('test')", "E", "save it up to this step as a scenario that is also a pytest test"),
     ),
     "Look": (
-        Key("e", "change_view", "e", "switch to the board at this moment of the run, and back", "board"),
+        Key("e", "app.change_view", "e", "switch to the board at this moment of the run, and back", "board"),
         Key("n", "model('turn_node', 1)", "n", "choose the next node; 1 to 9 choose a node by position"),
         Key("N", "model('turn_node', -1)", "N", "choose the previous node"),
         Key("y", "why", "y", "ask why, or why not yet, and mark the steps that caused it"),
@@ -87,27 +87,27 @@ GROUPS: Groups = {
         Key("f", "fields", "f", "choose which fields the node pane shows"),
         Key("slash", "hide", "/", "hide nodes, or kinds of events"),
         Key("a", "ahead", "a", "show or hide the recorded steps ahead"),
-        Key("T", "next_theme", "T", "another theme"),
-        Key("S", "picture", "S", "save a screenshot (SVG) in this folder"),
+        Key("T", "app.next_theme", "T", "another theme"),
+        Key("S", "app.picture", "S", "save a screenshot (SVG) in this folder"),
         Key("tab", "focus_next", "tab", "focus the next pane; every key works in all of them"),
     ),
     "Program": (
-        Key("o", "catalogue", "o", "open another story"),
-        Key("R", "reload", "R", "reload the files after an edit, and return to this step"),
+        Key("o", "app.catalogue", "o", "open another story"),
+        Key("R", "app.reload", "R", "reload the files after an edit, and return to this step"),
         # The argument of `again` says whether to start the debugger.
-        Key("A", "again(False)", "A", "rerun a trace with your current code to see if it still fails"),
-        Key("G", "again(True)", "G", "debug a trace at this step or, from its end, where it goes wrong"),
+        Key("A", "app.again(False)", "A", "rerun a trace with your current code to see if it still fails"),
+        Key("G", "app.again(True)", "G", "debug a trace at this step or, from its end, where it goes wrong"),
         Key("question_mark,f1", "help", "?", "this page", "help"),
         Key("ctrl+p", "command_palette", "^p", "find any action, possible step, story or theme by name", "palette"),
-        Key("ctrl+z", "suspend_process", "^z", "suspend to the shell; fg returns here"),
-        Key("q", "quit", "q", "leave"),
+        Key("ctrl+z", "app.suspend_process", "^z", "suspend to the shell; fg returns here"),
+        Key("q", "app.quit", "q", "leave"),
     ),
 }
 
 BUILT_IN = ("focus_next", "command_palette")
 """The actions that Textual binds itself. We bind the palette again, because Textual names it only in English."""
 
-FOOTER = ("model('back')", "forward", "play", "follow(1)", "take", "model('crash')", "change_view", "help")
+FOOTER = ("model('back')", "forward", "play", "follow(1)", "take", "model('crash')", "app.change_view", "help")
 """The actions in the footer of the step view, in their order."""
 
 
@@ -119,8 +119,7 @@ def every_key(groups: Groups = GROUPS) -> list[Key]:
 def bindings(unlisted: Sequence[str] = ()) -> list[BindingType]:
     """The bindings of the step view. The footer leaves out the `unlisted` actions.
 
-    They belong to the app, so every key works whichever pane has the focus. Their labels are translated only once, into
-    the language in which the program starts.
+    Their labels are translated only once, into the language in which the program starts.
     """
     keys_by_action = {key.action: key for key in every_key() if key.action not in BUILT_IN}
     # Textual's footer shows the bindings in the order of this list.
@@ -133,25 +132,26 @@ def bindings(unlisted: Sequence[str] = ()) -> list[BindingType]:
         label = tr(key.word if is_in_footer else key.does)
         all_bindings.append(Binding(key.keys, action, label, show=is_in_footer, key_display=key.shown, id=action))
 
-    palette = Binding("ctrl+p", "command_palette", tr("palette"), show=False, key_display="^p", priority=True)
-    all_bindings.append(palette)
+    # Ctrl-C copies the selected text. If there is none, Textual tries the second binding, which says how to leave.
+    all_bindings += [Binding("ctrl+c", action, show=False) for action in ("copy_text", "app.help_quit")]
     for digit in range(1, 10):
         all_bindings.append(Binding(str(digit), f"choose_node({digit})", f"choose node {digit}", show=False))
     return all_bindings
+
+
+def palette_binding() -> Binding:
+    """The app's binding for the command palette, which opens above any screen."""
+    return Binding("ctrl+p", "command_palette", tr("palette"), show=False, key_display="^p", priority=True)
 
 
 # -- the board ---------------------------------------------------------------------------------------------------------
 # A key that both views have means the same in both, with rounds in the place of steps.
 
 
-def of_app(*labels: str) -> tuple[Key, ...]:
-    """Return the step view's keys with these labels, such as "T", for use on another screen.
-
-    Their actions get the prefix "app.", so that Textual runs them on the app and not on that screen.
-    """
+def of_step_view(*labels: str) -> tuple[Key, ...]:
+    """Return the step view's keys with these labels, such as "T", for use on another screen."""
     keys_by_label = {key.shown: key for key in every_key()}
-    borrowed = [keys_by_label[label] for label in labels]
-    return tuple(key._replace(action=f"app.{key.action}", word="") for key in borrowed)
+    return tuple(keys_by_label[label]._replace(word="") for label in labels)
 
 
 def _of_board(*labels: str) -> tuple[Key, ...]:
@@ -162,8 +162,8 @@ def _of_board(*labels: str) -> tuple[Key, ...]:
 HELP = Key("question_mark,f1", "help", "?", "this page")
 LEAVE = Key("q,ctrl+c", "app.quit", "q", "leave")
 SLIDE_KEYS = (
-    Key("right_square_bracket", "app.slide(1)", "]", "in a lecture: skip to the next slide"),
-    Key("left_square_bracket", "app.slide(-1)", "[", "in a lecture: go back to the previous slide"),
+    Key("right_square_bracket", "slide(1)", "]", "in a lecture: skip to the next slide"),
+    Key("left_square_bracket", "slide(-1)", "[", "in a lecture: go back to the previous slide"),
 )
 # The keys of the board, under the headings of its help screen. A round is a group of steps with one picture. Each row
 # has Textual's names of the keys, the action, the key as the help screen shows it, and its help text.
@@ -204,17 +204,17 @@ BOARD_GROUPS: Groups = {
         Key("d", "details", "d", "show or hide details: narration, technical names, note and legend"),
         Key("M", "motion", "M", "turn animation on or off"),
         Key("tab", "next_board", "tab", "switch to the protocol's next board, if it has several"),
-        *of_app("m", "i"),
+        *of_step_view("m", "i"),
         Key("down", "scroll(1)", "↓", "scroll down, if the window is too small for the picture"),
         Key("up", "scroll(-1)", "↑", "scroll up"),
-        *of_app("T", "S"),
+        *of_step_view("T", "S"),
     ),
-    "Branches": of_app("b", ">", "<", "^s", "W", "E"),  # `of_app` borrows the step view's keys with these labels.
+    "Branches": of_step_view("b", ">", "<", "^s", "W", "E"),
     "Program": (
         Key("o", "app.start_page", "o", "go to the start page"),
-        *of_app("g", "R", "A", "G"),
+        *of_step_view("g", "R", "A", "G"),
         HELP,
-        *of_app("^z", "q"),
+        *of_step_view("^z", "q"),
     ),
 }
 
@@ -233,9 +233,9 @@ START_GROUPS: Groups = {
         Key("slash", "search", "/", "search stories, lessons and projects, even by terms such as 2PC or livelock"),
         Key("f", "free_board", "f", "open a free board for the chosen story's protocol"),
         Key("escape,o", "back", "esc", "return to the open story, if there is one"),
-        *of_app("T"),
+        *of_step_view("T"),
         HELP,
-        *of_app("^z"),
+        *of_step_view("^z"),
         LEAVE,
     ),
 }
@@ -247,9 +247,9 @@ TOUR_GROUPS: Groups = {
         Key("left,pageup", "back", "← pgup", "the previous picture"),
         Key("escape,o", "leave", "esc", "go to the start page, which lists all stories"),
         *_of_board("↓", "↑"),
-        *of_app("T"),
+        *of_step_view("T"),
         HELP,
-        *of_app("^z"),
+        *of_step_view("^z"),
         LEAVE,
     ),
 }
@@ -310,6 +310,11 @@ SHOW_GROUPS: Groups = {
     ),
     **LIVE_GROUPS,
 }
+
+
+def bindings_for(groups: Groups) -> list[BindingType]:
+    """The bindings for these keys. LEAVE has priority over a live app's Ctrl-C, which would not ask before leaving."""
+    return [Binding(key.keys, key.action, priority=key is LEAVE) for key in every_key(groups) if key.action]
 
 
 def board_bindings() -> list[BindingType]:

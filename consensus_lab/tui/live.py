@@ -32,10 +32,11 @@ from consensus_lab.tui.board.page import TALL, Listed, diagram_key, key_line, no
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.tui.board.what_if import Line
-from consensus_lab.tui.keys import LIVE_GROUPS, SHOW_GROUPS, Groups, bindings
+from consensus_lab.tui.keys import LIVE_GROUPS, SHOW_GROUPS, Groups, bindings, palette_binding
 from consensus_lab.tui.request.screen import RequestScreen
-from consensus_lab.tui.screens.dialog import TextDialog, close_dialogs
+from consensus_lab.tui.screens.dialog import TextDialog, close_overlays
 from consensus_lab.tui.session import LiveSession, Session
+from consensus_lab.tui.step_view.screen import SteppingScreen
 
 NEWS_EVERY = 0.25
 """The seconds between two checks for new output and new steps of the servers."""
@@ -77,11 +78,7 @@ class Servers(Protocol):
 class LiveApp(SteppingApp, inherit_bindings=False):
     """The app for a session that follows real servers."""
 
-    BINDINGS = [
-        # All keys of the step view. The footer does not list these two actions.
-        *bindings(unlisted=("take", "model('crash')")),
-        Binding("ctrl+c", "help_quit", show=False, priority=True),
-    ]
+    BINDINGS = [palette_binding(), Binding("ctrl+c", "help_quit", show=False, priority=True)]
 
     def __init__(
         self,
@@ -104,9 +101,14 @@ class LiveApp(SteppingApp, inherit_bindings=False):
         # `Line` only edits the text and keeps its history. `LiveBoard.takes_text` sends it, so `read` does nothing.
         self.prompt = Line(title="", entries=[], read=lambda text, _: None, examples=EXAMPLES)
         self.printed: deque[str] = deque(maxlen=4)  # the last lines above the prompt
-        self.board_class = LiveBoard
         if real is not None:
             session.goto(0)
+
+    def make_board(self) -> BoardScreen:
+        return LiveBoard()
+
+    def make_step_view(self) -> SteppingScreen:
+        return LiveStepView()
 
     def on_mount(self) -> None:
         self.set_interval(NEWS_EVERY, self.look)
@@ -234,7 +236,7 @@ class LiveApp(SteppingApp, inherit_bindings=False):
         if isinstance(self.screen, Printed) and isinstance(board, LiveBoard) and board.is_typing:
             sends_line = isinstance(event, events.Key) and event.key == "enter" and self.prompt.typed
             if isinstance(event, events.Paste) or event.is_printable or sends_line:
-                close_dialogs(above=board)
+                close_overlays(self)
         return super().takes_text(event)
 
     def action_help_quit(self) -> None:
@@ -274,6 +276,12 @@ class RealFaults(NamedTuple):
     crash_or_restart: Offer
     pause_or_resume: Offer | None = None
     cut_off: Offer | None = None
+
+
+class LiveStepView(SteppingScreen):
+    """The step view for a run of real servers. It has all the usual keys, but its footer lists two fewer."""
+
+    BINDINGS = bindings(unlisted=("take", "model('crash')"))
 
 
 class LiveBoard(BoardScreen):

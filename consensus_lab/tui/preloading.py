@@ -10,15 +10,11 @@ from contextlib import suppress
 from functools import partial
 from importlib import import_module
 from inspect import isawaitable
-from typing import TYPE_CHECKING
 
+from textual.app import App
 from textual.timer import Timer
 
-from consensus_lab.board.tour_story import TOUR
 from consensus_lab.language.bad_input import BadInput
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
 
 Job = Callable[[], object]
 """A function or a coroutine function whose only purpose is to make a later call faster."""
@@ -29,7 +25,7 @@ PAUSE_AFTER_KEY = 0.25
 """The seconds for which the app is left to a key and its frame."""
 
 
-def _imports(*modules: str) -> list[Job]:
+def imports(*modules: str) -> list[Job]:
     """A job for each of these modules of the package."""
     return [partial(import_module, f"consensus_lab.{module}") for module in modules]
 
@@ -40,7 +36,7 @@ def _read_story(name: str) -> None:
     load_scenario(name)
 
 
-def _read_tour() -> None:
+def read_tour() -> None:
     from consensus_lab.board.tour import tour_scenario
 
     tour_scenario()
@@ -49,26 +45,14 @@ def _read_tour() -> None:
 class Preloader:
     """Runs jobs one at a time, while the user presses no key. A headless app leaves them to `run_next_job`."""
 
-    def __init__(self, app: SteppingApp) -> None:
+    def __init__(self, app: App[None]) -> None:
         self._app = app
         self._jobs: deque[Job] = deque()
         self._timer: Timer | None = None
 
-    def start(self) -> None:
-        """Call this after the first frame. The screens that the user will most likely open are loaded first."""
-        if self._app.view == "start":
-            # Whatever the user opens needs a board. Importing its parts from the bottom up keeps each job short.
-            self._jobs += _imports("sim", "narrator.rounds", "board.scenes", "board.deck", "board.terminal")
-            self._jobs += [*_imports("tui.board.screen", "tui.step_view.view_model"), lambda: self._app.rounds]
-            # A new user's Enter opens the tour. Reading its story imports its protocol, and then it can be played.
-            self._jobs += [*_imports("tui.board.tour"), _read_tour, lambda: self._app.tour_stops]
-        if self._app.view in ("start", TOUR):
-            self._jobs += _imports("tui.course.walk", "tui.course.screen")
-        self._jobs += _imports("tui.step_view.panes")
-        if self._app.board is not None:
-            self._jobs.append(self._app.stepping.build)
-        self._jobs += _imports("board.terminal.growing", "tui.board.start", "tui.screens.catalogue")
-        self._jobs += _imports("tui.screens.palette", "tui.screens.settings", "tui.comparison", "tui.board.lecture")
+    def start(self, jobs: list[Job]) -> None:
+        """Call this after the first frame."""
+        self._jobs += jobs
         self._continue_in(PAUSE_BETWEEN_JOBS)
 
     def add(self, job: Job) -> None:
@@ -77,7 +61,7 @@ class Preloader:
 
     def load_story(self, name: str) -> None:
         """Load this story before all else, except for the simulator that it needs."""
-        jobs: list[Job] = [*_imports("sim", "scenarios.scenario"), partial(_read_story, name)]
+        jobs: list[Job] = [*imports("sim", "scenarios.scenario"), partial(_read_story, name)]
         self._jobs.extendleft(reversed(jobs))
         self.give_way()
 

@@ -1,21 +1,20 @@
 """Opens a story again when its file is saved, and stays at the same place in it."""
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from consensus_lab.board.lectures.reading import line_of_mistake
 from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.saved_files import SaveDetector, stamp_of
+from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.opening import open_session
+from consensus_lab.tui.run_screen import RunScreen
 from consensus_lab.tui.session import Session
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.shell import Shell
 
 
 class StoryReloader:
-    def __init__(self, app: SteppingApp) -> None:
+    def __init__(self, app: Shell) -> None:
         self.app = app
         self._detector = SaveDetector()
 
@@ -40,9 +39,8 @@ class StoryReloader:
         app = self.app
         if app.talk is not None and app.talk.is_at_home:
             return False  # The lecture reloads its own stories.
-        view = app.stepping if app.board is None else app.board
-        has_menu = app.board is not None and app.board.menu is not None
-        return app.screen is view and not has_menu and app.session.branch.parent is None
+        has_menu = isinstance(app.screen, BoardScreen) and app.screen.menu is not None
+        return isinstance(app.screen, RunScreen) and not has_menu and app.session.branch.parent is None
 
     def _change_to(self, newer: Session) -> None:
         """The board stays at its round, and the step view at its step. Unsaved branches stay in the list of `b`."""
@@ -50,7 +48,7 @@ class StoryReloader:
         older = app.session
         newer.load()
         newer.votes = {at: votes for at, votes in older.votes.items() if newer.polls.get(at) == votes.poll}
-        if app.board is None:
+        if not isinstance(app.screen, BoardScreen):
             newer.goto(older.cursor)
             app.change_to(newer)
         else:

@@ -14,10 +14,11 @@ from rich.cells import cell_len
 from rich.segment import Segment
 from textual import events
 from textual.app import App, SuspendNotSupported
+from textual.binding import Binding
 from textual.color import Color
 from textual.dom import DOMNode
 from textual.filter import LineFilter
-from textual.screen import ModalScreen
+from textual.screen import Screen
 from textual.widgets import Input
 
 from consensus_lab.language.escaping import CONTROL_OR_BLANK
@@ -50,6 +51,9 @@ CHINESE_SIGNS = {
 """What a Chinese input method writes for these keys."""
 KEYPAD = {"add": "+", "subtract": "-", "multiply": "*", "divide": "/", "decimal": ".", "equal": "=", "separator": ","}
 """The characters of the keys that the kitty keyboard protocol reports only by name."""
+
+OF_TEXTUAL = ("app.focus_next", "app.focus_previous", "screen.copy_text", "copy_text")
+"""The actions that Textual gives to each screen. They change no model."""
 
 TERMINAL_CHECK_EVERY = 2.0  # seconds
 STDIN = 0
@@ -91,10 +95,11 @@ def default_job_control() -> Iterator[None]:
             signal.signal(number, handler)
 
 
-class KeysInOrder(App[None]):
+class KeysInOrder(App[None], inherit_bindings=False):
     """An app that loses no key, draws no control character, and ends with its terminal."""
 
     TITLE = "consensus lab"
+    BINDINGS = [Binding("ctrl+q", "quit", show=False, priority=True)]  # Each screen says what Ctrl-C does.
     _caps_lock = False
 
     def on_mount(self) -> None:
@@ -126,6 +131,11 @@ class KeysInOrder(App[None]):
         """Whoever presses Ctrl-Z outside a step's editor may expect a shell, and must not lose code instead."""
         self._warn(tr("Within the steps, Ctrl-Z only undoes changes in the editor. To leave, press q."))
 
+    async def mount_unseen(self, screen: Screen[Any]) -> None:
+        """Mount an installed screen without showing it, so that it opens faster. Textual has no public way to do so."""
+        _, mounting = self._get_screen(screen)
+        await mounting
+
     def get_line_filters(self) -> Sequence[LineFilter]:
         return [*super().get_line_filters(), WITHOUT_CONTROLS]
 
@@ -136,11 +146,11 @@ class KeysInOrder(App[None]):
         """Run an action, and then draw. So the actions of the app and of its views only need to change their models.
 
         Drawing scrolls the panes back to the cursor. So we don't draw after the action of a widget, such as a
-        scrollbar, nor after one that opens or closes a text to read.
+        scrollbar, nor after one that moves the focus, nor after one that opens or closes a text to read.
         """
         screens_before = self.screen_stack
         was_handled = await super().run_action(action, default_namespace, namespaces)
-        is_of_app_or_view = isinstance(default_namespace, App | ModalScreen | None)
+        is_of_app_or_view = isinstance(default_namespace, App | Screen | None) and action not in OF_TEXTUAL
         is_reading = any(isinstance(screen, TextDialog) for screen in (*screens_before, *self.screen_stack))
         if is_of_app_or_view and not is_reading:
             self.show()
@@ -193,11 +203,9 @@ class KeysInOrder(App[None]):
         if not was_handled:
             await super().on_event(event)
 
-        involves_dialog = len(self.screen_stack) > 1 or self.screen is not screen
-        if involves_dialog:
-            # Let the event loop run for a while, so that the dialog can open, handle the key, or close.
-            for _ in range(TURNS):
-                await asyncio.sleep(0)
+        # Let the event loop run for a while, so that a screen or a dialog can open, handle the key, or close.
+        for _ in range(TURNS):
+            await asyncio.sleep(0)
 
     def _intended_key(self, event: events.Key) -> events.Key:
         """Work out which key was pressed, even if Caps Lock or an input method has changed its character.

@@ -74,8 +74,8 @@ async def walk(
 
 def stop_playing(app: SteppingApp) -> None:
     """Stop for good, because a key may still be on its way, and some runs never end."""
-    app.playback.play(False)
-    app.playback.play = lambda playing: None
+    app.stepping.playback.play(False)
+    app.stepping.playback.play = lambda playing: None
 
 
 def random_input(chance: Random, width: int, height: int) -> list[events.Event]:

@@ -115,9 +115,10 @@ async def settled(app: SteppingApp, pilot: Pilot[None]) -> None:
 
 
 async def do(app: SteppingApp, pilot: Pilot[None], *actions: str) -> None:
-    """Run actions, as their keys would, and wait until all is painted."""
+    """Run actions of the run's view or of the app, as their keys would, and wait until all is painted."""
     for action in actions:
-        assert await app.run_action(action), f"there is no action {action}"
+        was_run = await app.run_action(action, app.view) or await app.run_action(action)
+        assert was_run, f"there is no action {action}"
     await settled(app, pilot)
 
 

@@ -58,4 +58,4 @@ async def test_two_protocols_under_the_same_faults_take_their_steps_together() -
         assert text.count("step 8/") == 2
         assert "blocked: p1 waits for the decision from coordinator" in text
         await pilot.press("escape")
-        assert app.model.session.cursor == 0, "the session itself has not moved"
+        assert app.session.cursor == 0, "the session itself has not moved"

@@ -91,12 +91,12 @@ async def test_the_board_gives_its_verdict_once_and_follows_the_code_that_was_ru
         monkeypatch.setattr(app, "suspend", nullcontext)
         assert isinstance(app.screen, FailureScreen)
         await pilot.press("enter", "A")
-        assert verdict in board_of(app.model.session)
-        assert "G debug" in board_of(app.model.session)
+        assert verdict in board_of(app.session)
+        assert "G debug" in board_of(app.session)
         file.write_text(right, encoding="utf-8")
         await pilot.press("A")
-        assert verdict not in board_of(app.model.session)
-        assert "the run is now different" in board_of(app.model.session)
+        assert verdict not in board_of(app.session)
+        assert "the run is now different" in board_of(app.session)
     shutil.rmtree(tmp_path / "work")
 
 

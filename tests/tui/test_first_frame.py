@@ -27,6 +27,7 @@ NEVER_IN_FIRST_FRAME = (
     "tui.screens.catalogue",
     "tui.screens.palette",
     "tui.step_view.panes",
+    "tui.step_view.screen",
     "tui.course.screen",
 )
 NOT_FOR_START_PAGE = (
@@ -73,11 +74,10 @@ def check_start(story: str, last_story: str, protocol: str, settings: str) -> No
             if story:
                 read_stories = {call.args[1] for call in read_script.call_args_list}
                 assert len(read_stories) <= 1, read_stories
-            assert not app.stepping.query("Pane")
 
             while app.preloader.has_jobs:
                 await app.preloader.run_next_job()
-            assert bool(app.stepping.query("Pane")) == bool(story), "only a board keeps the step view out of sight"
+            assert app.stepping.is_mounted == bool(story), "only from a board is the step view one key away"
             before_key = loaded()
             await pilot.press("e" if story else "enter")
             assert not {name for name in loaded() - before_key if name.startswith("tui.")}

@@ -13,10 +13,10 @@ pytestmark = pytest.mark.long
 @on_screen
 async def test_a_click_on_the_story_before_is_ignored() -> None:
     async with running(open_session("paxos/duel")) as (app, _):
-        click = Pane.Picked("a3", app.model)
+        click = Pane.Picked("a3", app.stepping.model)
         app.open("two-phase-commit/commits")
-        app.on_pane_picked(click)
-        assert app.model.node == "coordinator"
+        app.stepping.on_pane_picked(click)
+        assert app.stepping.model.node == "coordinator"
 
 
 @on_screen

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consensus_lab.tui.screens.dialog import close_dialogs
+from consensus_lab.tui.screens.dialog import close_overlays
 from consensus_lab.tui.screens.palette import Palette
 from tests.tui.screens import do, on_screen, running, scenario
 
@@ -29,11 +29,11 @@ async def test_a_command_closes_the_dialog_and_a_late_answer_does_nothing(dialog
         asking = app.screen
         await choose(app, pilot, command)
         assert app.screen is app.stepping
-        assert (app.model.session.name, app.model.session.cursor) in {("paxos/duel", 0), (scenario().name, 1)}
+        assert (app.session.name, app.session.cursor) in {("paxos/duel", 0), (scenario().name, 1)}
         asking.dismiss({"coordinator": []})
         await do(app, pilot)
         assert app.screen is app.stepping
-        assert not app.model.fields
+        assert not app.stepping.model.fields
 
 
 @pytest.mark.parametrize("command", ["theme nord", "save a screenshot (SVG) in this folder"])
@@ -58,7 +58,7 @@ async def test_a_dialog_that_is_answered_below_the_palette_closes() -> None:
         asking.dismiss(2)  # Enter was pressed first, but the palette's key has priority
         await do(app, pilot)
         assert app.screen is app.stepping
-        assert app.model.session.cursor == 2
+        assert app.session.cursor == 2
 
 
 @on_screen
@@ -67,8 +67,9 @@ async def test_every_dialog_can_be_closed_before_it_is_drawn() -> None:
     async with running(scenario(), (80, 24)) as (app, pilot):
         await do(app, pilot, "travel(5)")
         for dialog in (*dialogs, "catalogue", "ask_step", "run_until", "compare"):
-            getattr(app, f"action_{dialog}")()
+            owner = app if dialog in ("command_palette", "catalogue") else app.stepping
+            getattr(owner, f"action_{dialog}")()
             assert app.screen is not app.stepping, dialog
-            close_dialogs(above=app.stepping)
+            close_overlays(app)
             await do(app, pilot)
             assert (app.screen, app.return_code) == (app.stepping, None), dialog

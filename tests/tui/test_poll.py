@@ -45,7 +45,7 @@ def asking_session() -> Session:
 @on_screen
 async def test_every_key_that_passes_a_question_asks_it_and_the_answer_waits_for_its_proof() -> None:
     async with running(asking_session(), questions=True) as (app, pilot):
-        session = app.model.session
+        session = app.session
         for key in ("full_stop", "right_square_bracket", "shift+right", "end"):
             session.goto(3)
             await pilot.press(key)

@@ -71,7 +71,7 @@ async def test_a_file_with_a_mistake_leaves_the_session_as_it_was(tmp_path: Path
         await pilot.press("R")
         await pilot.pause()
         assert "Could not reload: " in screen_text(app)
-        assert app.model.session.cursor == 4
+        assert app.session.cursor == 4
     take_away_all(tmp_path)
 
 
@@ -88,7 +88,7 @@ async def test_a_trace_shows_at_once_where_the_code_behaves_differently(tmp_path
     async with running(open_session(trace)) as (app, _):
         text = " ".join(screen_text(app).split())
         assert "≠ With the current code, step 4 is different: from line" in text
-        assert app.model.session.cursor == 0
+        assert app.session.cursor == 0
 
 
 def recorded(folder: Path) -> str:

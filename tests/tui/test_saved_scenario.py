@@ -65,7 +65,7 @@ async def test_one_key_saves_it(tmp_path: Path, monkeypatch) -> None:
         await do(app, pilot, "travel(5)", "model('crash')")
         await pilot.press("E")
         await pilot.pause()
-        assert "consensus-lab run test_commits_1.py" in app.model.session.notice
+        assert "consensus-lab run test_commits_1.py" in app.session.notice
     assert files_in(tmp_path) == ["test_commits_1.py"]
 
 

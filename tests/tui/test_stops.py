@@ -96,9 +96,9 @@ def test_a_stop_that_cannot_be_read_names_every_form() -> None:
 def test_a_stop_that_names_something_unknown_is_refused_at_once(action: str, typed: str, reason: str) -> None:
     app = SteppingApp(open_session("paxos/duel"))
     app.show = lambda: None  # type: ignore[method-assign]
-    {"run_until": app._run_until, "breakpoints": app._toggle_breakpoint}[action](typed)
-    assert reason in app.model.session.notice
-    assert app.model.breakpoints == []
+    {"run_until": app.stepping._run_until, "breakpoints": app.stepping._toggle_breakpoint}[action](typed)
+    assert reason in app.session.notice
+    assert app.stepping.model.breakpoints == []
 
 
 @pytest.mark.long
@@ -106,12 +106,12 @@ def test_a_stop_that_names_something_unknown_is_refused_at_once(action: str, typ
 async def test_one_key_skips_a_long_prelude_and_follows_the_story() -> None:
     async with running(open_session("zab/commit-survives")) as (app, pilot):
         await pilot.press("full_stop")
-        assert app.model.session.cursor == 40
+        assert app.session.cursor == 40
         assert "The total is 0 on all three servers" in screen_text(app)
         await do(app, pilot, "forward", "forward")
         assert "The total is 0 on all three servers" in screen_text(app), "it stays until the next sentence"
         await pilot.press("comma")
-        assert app.model.session.cursor == 40
+        assert app.session.cursor == 40
 
 
 @pytest.mark.long
@@ -121,9 +121,9 @@ async def test_keys_that_are_typed_before_a_dialog_has_closed_do_not_change_its_
         await do(app, pilot, "run_until")
         for key in (*"a", "space", *"refusal", "enter", *"jlj"):
             app.post_message(events.Key(key, " " if key == "space" else key if len(key) == 1 else None))
-        while len(app.screen_stack) > 1:
+        while app.screen is not app.stepping:
             await pilot.pause()
-        assert app.model.session.step.refusal
+        assert app.session.step.refusal
 
 
 @pytest.mark.long
@@ -131,14 +131,14 @@ async def test_keys_that_are_typed_before_a_dialog_has_closed_do_not_change_its_
 async def test_play_stops_at_a_breakpoint() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
         await typed(app, pilot, "B", *"a refusal".replace(" ", "_"), "enter")
-        assert "cannot read" in app.model.session.notice
+        assert "cannot read" in app.session.notice
         await typed(app, pilot, "B", *"refusal", "down", "enter")
-        assert app.model.breakpoints[0].text == "a refusal"
-        app.model.speed = 1000.0
+        assert app.stepping.model.breakpoints[0].text == "a refusal"
+        app.stepping.model.speed = 1000.0
         await pilot.press("space")
-        while app.model.playing:
+        while app.stepping.model.playing:
             await pilot.pause()
-        assert app.model.session.step.refusal
+        assert app.session.step.refusal
         assert "◉ a refusal" in screen_text(app)
 
 
@@ -147,9 +147,9 @@ async def test_play_stops_at_a_breakpoint() -> None:
 async def test_play_waits_while_there_is_something_to_read() -> None:
     async with running(scenario()) as (app, _):
         silent, told = [], []
-        while app.model.session.upcoming:
-            (told if app.model.session.narration() else silent).append(app.playback._pause())
-            await app.run_action("forward")
+        while app.session.upcoming:
+            (told if app.session.narration() else silent).append(app.stepping.playback._pause())
+            await app.run_action("forward", app.stepping)
         assert min(told) > 3 * max(silent)
 
 
@@ -158,15 +158,15 @@ async def test_play_waits_while_there_is_something_to_read() -> None:
 @on_screen
 async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
-        app.model.speed = 0.01
+        app.stepping.model.speed = 0.01
         await pilot.press("space", key)
-        app.playback._tick()
-        assert app.model.session.cursor == 0, "the teacher is talking about this step"
-        assert app.model.playing
-        app.model.speed = 1000.0
-        app._toggle_breakpoint("Prepare")  # else the app would never be idle
+        app.stepping.playback._tick()
+        assert app.session.cursor == 0, "the teacher is talking about this step"
+        assert app.stepping.model.playing
+        app.stepping.model.speed = 1000.0
+        app.stepping._toggle_breakpoint("Prepare")  # else the app would never be idle
         await pilot.press("escape")
-        while app.model.session.cursor == 0:
+        while app.session.cursor == 0:
             await pilot.pause()
 
 
@@ -175,8 +175,8 @@ async def test_play_waits_while_a_dialog_is_open_and_then_goes_on(key: str) -> N
 async def test_a_step_that_was_due_when_playing_ended_is_not_taken() -> None:
     async with running(open_session("paxos/duel")) as (app, pilot):
         await pilot.press("space", "space")
-        app.playback._tick()
-        assert (app.model.playing, app.model.session.cursor) == (False, 0)
+        app.stepping.playback._tick()
+        assert (app.stepping.model.playing, app.session.cursor) == (False, 0)
 
 
 @pytest.mark.long
@@ -185,5 +185,5 @@ async def test_run_until_ends_playing() -> None:
     """Else the step that was asked for would be gone at once."""
     async with running(open_session("paxos/duel")) as (app, pilot):
         await pilot.press("space", "r", *"refusal", "down", "enter")
-        assert app.model.session.step.refusal
-        assert not app.model.playing
+        assert app.session.step.refusal
+        assert not app.stepping.model.playing

@@ -7,11 +7,11 @@ from tests.tui.screens import on_screen, running, scenario, screen_text, settled
 pytestmark = pytest.mark.long
 
 
-@pytest.mark.parametrize(("action", "shown"), [("branches", "main"), ("command_palette", "type to search")])
+@pytest.mark.parametrize(("action", "shown"), [("branches", "main"), ("app.command_palette", "type to search")])
 @on_screen
 async def test_an_open_list_survives_a_window_without_room_for_a_letter(action: str, shown: str) -> None:
     async with running(scenario(), (40, 12)) as (app, pilot):
-        await app.run_action(action)
+        await app.run_action(action, app.stepping)
         await pilot.pause()
         await app.workers.wait_for_complete()
         for width in (5, 4, 2, 1):

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import pairwise
+from typing import Any
 
 from rich.segment import Segment
 from rich.style import Style
@@ -12,6 +13,7 @@ from textual.app import ComposeResult
 from textual.color import Color
 from textual.geometry import Region
 from textual.message import Message
+from textual.screen import Screen
 from textual.strip import Strip
 from textual.widget import Widget
 
@@ -228,7 +230,7 @@ class Canvas(Widget):
             self.post_message(self.Picked(what))
 
 
-class SheetScreen(Overlay, inherit_bindings=False):
+class SheetScreen(Screen[Any], inherit_bindings=False):
     """Fills the window with its `sheet`, which is drawn again after each action and each click."""
 
     DEFAULT_CSS = "SheetScreen { background: $background; overflow: hidden; }"
@@ -273,3 +275,7 @@ class SheetScreen(Overlay, inherit_bindings=False):
     def on_canvas_picked(self, event: Canvas.Picked) -> None:
         """Textual calls this after the method of the same name in a subclass."""
         self.app.show()
+
+
+class SheetOverlay(SheetScreen, Overlay):
+    """A sheet that closes with an answer, as the start page does with the name of a story."""

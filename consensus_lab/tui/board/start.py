@@ -1,7 +1,5 @@
 """The start page. It opens on the course's path, and its other pages list the stories, lectures and free boards."""
 
-from typing import TYPE_CHECKING
-
 from rich.text import Text
 from textual.binding import Binding
 
@@ -15,26 +13,24 @@ from consensus_lab.plugins.catalogue import free_boards
 from consensus_lab.plugins.chapters import chapters, key_stories
 from consensus_lab.tui.board.key_row import Offer, Pressed, key_row
 from consensus_lab.tui.board.path_picture import LETTERS, PathMap, PathPicture, mark_meanings
-from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen, tone_style
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetOverlay, tone_style
 from consensus_lab.tui.colours import colours_of
 from consensus_lab.tui.course import CONTINUE
-from consensus_lab.tui.keys import START_GROUPS, every_key
+from consensus_lab.tui.keys import START_GROUPS, bindings_for
 from consensus_lab.tui.screens.help import help_dialog
+from consensus_lab.tui.shell import Shell
 from consensus_lab.tui.titles import about
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
 
 WIDEST_PATH = 100
 
 
-class StartPage(SheetScreen):
+class StartPage(SheetOverlay):
     """Answers with the name of what to open, or with None to return to the run below it."""
 
-    BINDINGS = [Binding(key.keys, key.action) for key in every_key(START_GROUPS) if key.action]
+    BINDINGS = bindings_for(START_GROUPS)
     BINDINGS += [Binding(digit, f"digit({digit!r})") for digit in "0123456789"]
     BINDINGS += [Binding(letter, f"branch({index})") for index, letter in enumerate(LETTERS)]
-    app: SteppingApp
+    app: Shell
 
     def __init__(
         self, current: str = "", *, returns: bool = False, path: PathMap | None = None, notice: str = ""

@@ -1,7 +1,5 @@
 """The opening tour on the screen: a picture and one sentence at a time, and then the paths through the course."""
 
-from typing import TYPE_CHECKING
-
 from textual.binding import Binding
 
 from consensus_lab.board.terminal import Span, Spot, draw_picture, motion_seconds
@@ -9,13 +7,11 @@ from consensus_lab.board.tour import Action, Stop, tour_stops
 from consensus_lab.board.tour_story import tour_paths
 from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, STAGE, Canvas, Sheet, SheetOverlay
 from consensus_lab.tui.course import CONTINUE
-from consensus_lab.tui.keys import TOUR_GROUPS, every_key
+from consensus_lab.tui.keys import TOUR_GROUPS, bindings_for
 from consensus_lab.tui.screens.help import help_dialog
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.shell import Shell
 
 KEY_OF_VERB = {"submit": "s", "crash": "c", "recover": "r", "partition": "P", "heal": "h"}
 """The key with which the visitor takes each kind of step. The board has the same keys."""
@@ -24,13 +20,13 @@ SENTENCE_ROWS = 2
 WIDEST = 100
 
 
-class TourScreen(SheetScreen):
+class TourScreen(SheetOverlay):
     """Answers with CONTINUE for the steps, with the first story of another path, or with "" for none of them."""
 
-    BINDINGS = [Binding(key.keys, key.action) for key in every_key(TOUR_GROUPS) if key.action]
+    BINDINGS = bindings_for(TOUR_GROUPS)
     BINDINGS += [Binding(key, f"act({verb!r})") for verb, key in KEY_OF_VERB.items()]
     BINDINGS += [Binding(digit, f"choose({digit})") for digit in "123456789"]
-    app: SteppingApp
+    app: Shell
 
     def __init__(self, stops: list[Stop] | None = None) -> None:
         """Without `stops`, this plays the tour itself, and raises BadInput if the course has none."""

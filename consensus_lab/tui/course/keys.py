@@ -6,7 +6,7 @@ import sys
 from textual.binding import Binding, BindingType
 
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.keys import HELP, LEAVE, Groups, Key, every_key, of_app
+from consensus_lab.tui.keys import HELP, LEAVE, Groups, Key, bindings_for, every_key, of_step_view
 
 
 def may_be_mac_keyboard() -> bool:
@@ -19,7 +19,7 @@ def _common_keys() -> tuple[Key, ...]:
         Key("down", "scroll(1)", "↓", tr("scroll down")),
         Key("up", "scroll(-1)", "↑", tr("scroll up")),
         Key("o", "start_page", "o", tr("go to the start page")),
-        *of_app("T"),
+        *of_step_view("T"),
         HELP,
         LEAVE,
     )
@@ -90,7 +90,7 @@ def prediction_keys() -> Groups:
 
 
 def bindings_of(groups: Groups) -> list[BindingType]:
-    bindings: list[BindingType] = [Binding(key.keys, key.action) for key in every_key(groups) if key.action]
+    bindings = bindings_for(groups)
     if all(key.keys != "ctrl+z" for key in every_key(groups)):
         bindings.append(Binding("ctrl+z", "app.explain_undo"))
     return bindings + [Binding(digit, f"choose({digit})") for digit in "0123456789"]

@@ -24,30 +24,31 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.plugins.descriptor import OwnSystem
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen, tone_style
+from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetOverlay, tone_style
 from consensus_lab.tui.course.ending import LOADING_SECONDS, Ending
+from consensus_lab.tui.course.entering import enter_learn, enter_lesson, visit_own_system
 from consensus_lab.tui.course.keys import bindings_of, step_keys
 from consensus_lab.tui.course.pages import broken_page, contents_page, diagram_page, ending_page, step_page
 from consensus_lab.tui.course.progress import Place, Status
 from consensus_lab.tui.course.walk import StepPhase, Walk
 from consensus_lab.tui.opening import free_session
 from consensus_lab.tui.screens.help import help_dialog
+from consensus_lab.tui.shell import Shell
 from consensus_lab.user_code.time_limit import time_limit
 
 if TYPE_CHECKING:
     from consensus_lab.grading.workbook import Workbook
-    from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.course.examiner import Examiner, ExerciseResult
 
 FAILURES = (BadInput, TimeLimit)
 """How a teacher's step, or a learner's file, can fail."""
 
 
-class StepsScreen(SheetScreen):
+class StepsScreen(SheetOverlay):
     """Answers with True to go to the start page, or with None to show the board below it."""
 
     BINDINGS = bindings_of(step_keys())
-    app: SteppingApp
+    app: Shell
 
     def __init__(self, walk: Walk) -> None:
         super().__init__()
@@ -226,14 +227,14 @@ class StepsScreen(SheetScreen):
         self._go(lambda: self._enter(self.walk.progress.place_in_lesson(for_learner(find_lesson(name)))))
 
     def _enter(self, place: Place) -> None:
-        walk = self.app.enter_lesson(place)
+        walk = enter_lesson(self.app, place)
         if walk is not None:
             self.walk = walk
         elif not place.lesson.is_project:  # After a project, the ending that has offered it is still of use.
             self.action_start_page()  # The learner has been in `learn`, and may be several lessons further by now.
 
     def action_learn(self) -> None:
-        self._go(partial(self.app.run_learn, self.walk.lesson))
+        self._go(partial(enter_learn, self.app, self.walk.lesson))
 
     def action_unfold(self) -> None:
         if self._ending is not None:
@@ -246,12 +247,12 @@ class StepsScreen(SheetScreen):
 
     def _visit(self, system: OwnSystem, origin: Walk | None) -> None:
         """Run real servers. Then open what the learner has picked there, or else return to the visit's `origin`."""
-        picked = self.app.run_own_system(system)
+        picked = visit_own_system(self.app, system)
         if origin is not None:
             origin.has_run_own_protocol = True
             origin.open_ending()
             self.walk = origin
-        walk = self.app.enter_lesson(picked) if picked else None
+        walk = enter_lesson(self.app, picked) if picked else None
         if walk is not None:
             walk.return_to(system, origin)
             self.walk = walk
@@ -281,7 +282,7 @@ class StepsScreen(SheetScreen):
             for lesson, step in steps:
                 verdicts.append((books[lesson], by_lesson[lesson].judge(runnable[lesson], step.exercise)))
             with suppress(RuntimeError):  # The program has ended meanwhile.
-                self.call_later(self._take_verdicts, examiners, verdicts)
+                self.call_later(lambda: self._take_verdicts(examiners, verdicts))
 
         threading.Thread(target=copy_context().run, args=(judge,), daemon=True).start()
 

@@ -14,7 +14,7 @@ from contextlib import suppress
 from contextvars import copy_context
 from dataclasses import dataclass
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from textual import events
 from textual.app import ComposeResult
@@ -31,7 +31,7 @@ from consensus_lab.language.line_breaks import columns
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.menus import Pressed
-from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import MARGIN, Canvas, Sheet, SheetOverlay
 from consensus_lab.tui.course.draft import Draft
 from consensus_lab.tui.course.editor import CodeEditor
 from consensus_lab.tui.course.examiner import Examiner, ExerciseResult, ResultPanel, result_panel, without_folder
@@ -53,9 +53,7 @@ from consensus_lab.tui.course.replayer import Film, Replayer
 from consensus_lab.tui.course.unsaved import UnsavedDialog
 from consensus_lab.tui.course.walk import Walk
 from consensus_lab.tui.screens.help import help_dialog
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.shell import Shell
 
 WIDE = 140
 """From this width on, the board stands beside the editor. In a narrower window it is one of the panels above it."""
@@ -98,10 +96,10 @@ class Films:
     is_searching: bool = False
 
 
-class ExerciseScreen(SheetScreen):
+class ExerciseScreen(SheetOverlay):
     """A page for a step's exercise. It answers with the way on: "next", "back", "contents" or "start page"."""
 
-    app: SteppingApp
+    app: Shell
 
     def __init__(self, walk: Walk) -> None:
         super().__init__()

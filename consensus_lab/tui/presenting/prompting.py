@@ -14,9 +14,11 @@ from consensus_lab.tui.board.lecture import BlankScreen, SlideScreen, Talk
 from consensus_lab.tui.board.lecture_cards import marked
 from consensus_lab.tui.board.lecture_turn import picture_of
 from consensus_lab.tui.board.menus import Menu
+from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.what_if import Line
 from consensus_lab.tui.presenting.messages import Cues, Expects, Paragraph, Plan
 from consensus_lab.tui.quiz import Votes
+from consensus_lab.tui.run_screen import RunScreen
 
 STRONG = re.compile(r"\*\*(.+?)\*\*")
 
@@ -90,17 +92,16 @@ def _from_markdown(text: str) -> Paragraph:
 def _what_comes(talk: Talk) -> tuple[str, list[Paragraph], Expects]:
     """A title, what stands below it, and what kind of input the projector waits for."""
     screen = talk.app.screen
-    board = talk.app.board
     if isinstance(screen, SlideScreen):
         return tr("The next click"), _next_on_own_screen(talk), "keys"
     if isinstance(screen, BlankScreen):
         return tr("On the projector"), [[Span(tr("The screen is blank. Any key shows the slide again."))]], "keys"
-    if board is None or screen is not board:
-        is_step_view = screen is talk.app.stepping
+    if not isinstance(screen, BoardScreen):
+        is_step_view = isinstance(screen, RunScreen)
         sentence = tr("The step view. e returns to the board.") if is_step_view else tr("A dialog. Escape closes it.")
         return tr("On the projector"), [[Span(sentence)]], "text" if screen.query(Input) else "choice"
-    if board.menu is not None:
-        return tr("On the projector"), _menu(board.menu), "text" if isinstance(board.menu, Line) else "choice"
+    if screen.menu is not None:
+        return tr("On the projector"), _menu(screen.menu), "text" if isinstance(screen.menu, Line) else "choice"
     notice = talk.app.session.notice
     notices = [[Span(notice, "amber")]] if notice else []
     return tr("The next click"), [*notices, *_next_on_board(talk)], "keys"

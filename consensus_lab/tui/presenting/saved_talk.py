@@ -7,6 +7,7 @@ from consensus_lab.language.bad_input import BadInput
 from consensus_lab.language.sentences import tr
 from consensus_lab.scenarios.saved_files import SaveDetector
 from consensus_lab.tui.board.lecture import Place, SlideScreen, Talk
+from consensus_lab.tui.board.screen import BoardScreen
 
 
 class TalkReloader:
@@ -51,7 +52,7 @@ class TalkReloader:
         app = self.talk.app
         if isinstance(app.screen, SlideScreen):
             return True
-        return app.screen is app.board and app.board.menu is None and not self.talk.on_detour
+        return isinstance(app.screen, BoardScreen) and app.screen.menu is None and not self.talk.on_detour
 
 
 def _replace(talk: Talk, newer: Talk) -> None:

@@ -91,7 +91,6 @@ def _help(width: int) -> Sheet:
 
 
 class SpeakerScreen(SheetScreen):
-    stays = True
     BINDINGS = [Binding("ctrl+z", "app.suspend_process")]
 
     def __init__(self, remote: Remote, lecture: str) -> None:

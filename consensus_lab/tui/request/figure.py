@@ -8,7 +8,7 @@ from textual.binding import Binding
 from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.language.sentences import tr
-from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetOverlay
 from consensus_lab.tui.request.screen import ALL, OneScreenApp
 
 WIDEST = 110
@@ -69,7 +69,7 @@ class Figure:
             yield self.sheet(80, 23).plain()
 
 
-class FigureScreen(SheetScreen):
+class FigureScreen(SheetOverlay):
     """The arrow keys step through the figure, and a digit or a click changes one of its settings."""
 
     BINDINGS = [

@@ -11,7 +11,7 @@ from consensus_lab.board.text import printable
 from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.journey import Journey, Journeys
-from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetOverlay
 from consensus_lab.tui.request import sheets
 from consensus_lab.tui.textual_fixes import KeysInOrder
 
@@ -21,7 +21,7 @@ PAGE = 10  # how many lines Page Up and Page Down scroll
 ALL = 1_000_000  # Home and End move by this many steps, which is more than any request has
 
 
-class RequestScreen(SheetScreen):
+class RequestScreen(SheetOverlay):
     """Shows the client requests that real servers have recorded, and keeps reading while they record more.
 
     A `Journey` is one request with all the steps that the servers took for it. The screen has four views: the "list" of
@@ -207,7 +207,7 @@ class OneScreenApp(KeysInOrder):
 
     ENABLE_COMMAND_PALETTE = False
 
-    def __init__(self, only_screen: SheetScreen) -> None:
+    def __init__(self, only_screen: SheetOverlay) -> None:
         super().__init__()
         self._only_screen = only_screen
         theme = Preferences.of_user().get("theme")

@@ -7,7 +7,7 @@ from typing import Any
 from rich.console import RenderableType
 from rich.text import Text
 from textual import events
-from textual.app import ComposeResult
+from textual.app import App, ComposeResult
 from textual.await_complete import AwaitComplete
 from textual.binding import Binding
 from textual.containers import Vertical, VerticalScroll
@@ -59,22 +59,20 @@ class Options(OptionList):
         await super().on_event(event)
 
 
-class Overlay(ModalScreen[Any]):
-    """A modal screen that can be dismissed only once.
+class Overlay(Screen[Any]):
+    """A screen that is pushed above a view, and closes with an answer. It can be dismissed only once.
 
     A double click, or pressing Enter twice, dismisses a dialog again before it is gone. That would close the screen
     below it, too, and Textual ends the program when no screen is left.
     """
 
-    stays = False
-    """Whether this is a full view, such as the board, and not a dialog. `close_dialogs` leaves such a screen open."""
     _answered = False
 
     def dismiss(self, result: Any = None) -> AwaitComplete:
         if self._answered:
             return AwaitComplete()
         self._answered = True
-        close_dialogs(above=self)  # Textual always closes the top screen, so this one must be on top.
+        close_overlays(self.app, above=self)  # Textual always closes the top screen, so this one must be on top.
         return super().dismiss(result)
 
     async def on_event(self, event: events.Event) -> None:
@@ -84,16 +82,18 @@ class Overlay(ModalScreen[Any]):
         await super().on_event(event)
 
 
-def close_dialogs(above: Screen[Any]) -> None:
-    """Close all dialogs above this screen. Each is marked as answered, so that a pending click on it is ignored."""
-    app = above.app
-    while app.screen is not above and isinstance(app.screen, Overlay) and not app.screen.stays:
+def close_overlays(app: App[Any], above: Overlay | None = None) -> None:
+    """Close the overlays in front, or only those above this one.
+
+    Each is marked as answered, so that a pending click on it is ignored.
+    """
+    while app.screen is not above and isinstance(app.screen, Overlay):
         app.screen._answered = True
         app.pop_screen()
 
 
-class Dialog(Overlay):
-    """A titled box around some widgets. Its answer goes to `SteppingApp.ask`: a value, or None after Escape."""
+class Dialog(ModalScreen[Any], Overlay):
+    """A titled box around some widgets. Its answer goes to `Shell.ask`: a value, or None after Escape."""
 
     BINDINGS = [Binding("escape,q", "dismiss(None)", "close")]
     DEFAULT_CLASSES = "dialog"

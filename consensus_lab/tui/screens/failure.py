@@ -8,10 +8,10 @@ from consensus_lab.board.terminal import Span
 from consensus_lab.board.terminal.comparison import draw_comparison
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.comparison import Comparison
-from consensus_lab.tui.board.sheet import Sheet, SheetScreen
+from consensus_lab.tui.board.sheet import Sheet, SheetOverlay
 
 
-class FailureScreen(SheetScreen):
+class FailureScreen(SheetOverlay):
     """Three panels: before, what the student's code did, and what must happen. The run lies below this screen."""
 
     BINDINGS = [

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import NamedTuple
 
 from rich.text import Text
 from textual.events import Click
@@ -11,11 +11,10 @@ from textual.fuzzy import FuzzySearch
 from consensus_lab.language.sentences import tr
 from consensus_lab.narrator.steps import choice_text
 from consensus_lab.plugins.chapters import listed_stories
-from consensus_lab.tui.keys import BOARD_GROUPS, BUILT_IN, GROUPS, every_key
+from consensus_lab.sim import Choice
+from consensus_lab.tui.keys import BUILT_IN, Groups, every_key
 from consensus_lab.tui.screens.dialog import Entries, SearchDialog
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.shell import Shell
 
 
 class Command(NamedTuple):
@@ -32,10 +31,19 @@ class Command(NamedTuple):
 class Palette(SearchDialog):
     """The command palette, which finds any command by fuzzy search. Its result is the chosen `Command`."""
 
-    def __init__(self, app: SteppingApp) -> None:
-        key_commands = list(_key_commands(app))
+    def __init__(
+        self,
+        app: Shell,
+        keys: Groups,
+        press: Callable[[str], object],
+        choices: Iterable[Choice],
+        take: Callable[[Choice], object],
+    ) -> None:
+        """`press` runs the action of one of the `keys`, and `take` lets one of the `choices` happen."""
+        key_commands = list(_key_commands(keys, press))
+        steps = [Command(choice_text(choice), tr("make this happen now"), partial(take, choice)) for choice in choices]
         super().__init__(tr("palette"), [_entry(command, matched_positions=()) for command in key_commands])
-        self.commands = [*key_commands, *_other_commands(app)]
+        self.commands = [*key_commands, *steps, *_other_commands(app)]
 
     def matches(self, typed: str) -> Entries:
         """The commands whose names match the typed letters, the best match first."""
@@ -64,25 +72,21 @@ def _entry(command: Command, matched_positions: Iterable[int]) -> tuple[Text, Co
     return text, command
 
 
-def _key_commands(app: SteppingApp) -> Iterator[Command]:
-    """A command for each key of the view that is in front."""
-    groups = GROUPS if app.board is None else BOARD_GROUPS
-    for key in every_key(groups):
+def _key_commands(keys: Groups, press: Callable[[str], object]) -> Iterator[Command]:
+    for key in every_key(keys):
         if key.action in BUILT_IN:  # Textual itself handles these keys.
             continue
-        run = partial(app.run_action, key.action, app.board)  # If the board is in front, it gets the action.
+        run = partial(press, key.action)
         is_theme_or_screenshot = key.shown in ("T", "S")
         yield Command(tr(key.does), tr("key {shown}", shown=key.shown), run, keeps_dialogs_open=is_theme_or_screenshot)
 
 
-def _other_commands(app: SteppingApp) -> Iterator[Command]:
-    """A command for each step that is possible now, each story, and each theme."""
+def _other_commands(app: Shell) -> Iterator[Command]:
+    """A command for each story and each theme."""
 
     def set_theme(theme: str) -> None:
         app.theme = theme
 
-    for choice in app.in_sight.world.choices():  # `in_sight` is the model of the view that is in front.
-        yield Command(choice_text(choice), tr("make this happen now"), partial(app.take, choice))
     for story in listed_stories():
         yield Command(tr("open {name}", name=story), tr("open this story"), partial(app.open, story))
     for theme in app.available_themes:

@@ -1,4 +1,4 @@
-"""The widgets of the step view, which are loaded only when it is built."""
+"""The widgets of the step view, and how they are nested."""
 
 from textual.app import ComposeResult
 from textual.containers import Horizontal, Vertical

@@ -1,7 +1,6 @@
 """Plays the step view's run, by key or by timer, and stops at the polls of its story."""
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
 
 from rich.text import Text
 from textual.binding import Binding
@@ -10,12 +9,9 @@ from textual.widgets import Static
 
 from consensus_lab.language.sentences import tr, translated
 from consensus_lab.tui.quiz import VOTING_KEYS, Votes
-from consensus_lab.tui.screens.dialog import (
-    Dialog,
-)
-
-if TYPE_CHECKING:
-    from consensus_lab.tui.app import SteppingApp
+from consensus_lab.tui.run_screen import RunScreen
+from consensus_lab.tui.screens.dialog import Dialog
+from consensus_lab.tui.step_view.view_model import ViewModel
 
 SECONDS_PER_WORD = 0.3
 """The seconds that a viewer gets for each word of narration, at the default speed of 2 steps a second."""
@@ -28,20 +24,22 @@ class Playback:
     skips a poll.
     """
 
-    def __init__(self, app: SteppingApp) -> None:
-        self.app = app
+    def __init__(self, screen: RunScreen, current_model: Callable[[], ViewModel]) -> None:
+        self.app = screen.app
+        self._screen = screen
+        self._current_model = current_model
         self._timer: Timer | None = None
 
     def play(self, playing: bool) -> None:
         """Start or stop taking steps by timer. While a dialog is open, no step is taken."""
-        self.app.model.playing = playing
+        self._current_model().playing = playing
         if self._timer is not None:
             self._timer.stop()
         self._timer = self.app.set_timer(self._pause(), self._tick) if playing else None
 
     def restart_timer(self) -> None:
         """If the run is playing, let the pause before its next step begin again."""
-        self.play(self.app.model.playing)
+        self.play(self._current_model().playing)
 
     def _pause(self) -> float:
         """The seconds until the next step. Where there is narration, that is long enough to read it."""
@@ -49,13 +47,13 @@ class Playback:
         default_speed = 2  # steps a second
         # Count in steps, so that a higher speed shortens the time for reading, too.
         reading_time_in_steps = default_speed * SECONDS_PER_WORD * word_count
-        return max(1, reading_time_in_steps) / self.app.model.speed
+        return max(1, reading_time_in_steps) / self._current_model().speed
 
     def _tick(self) -> None:
         """Take one step. Stop where nothing can happen, at a breakpoint, and where an invariant is violated."""
-        model = self.app.model
+        model = self._current_model()
         session = self.app.session
-        if not (model.playing and self.app.stepping.is_active):
+        if not (model.playing and self._screen.is_active):
             # At a high speed, this call may already be on its way when a key stops playing or opens a dialog.
             return
         old_violation_count = len(session.violations)
@@ -89,7 +87,7 @@ class Playback:
         old_branch.seen = old_seen
         session.goto(position)
         self._reveal_answers(since=old_cursor)
-        self.app.model.playing = False
+        self._current_model().playing = False
         votes = Votes(session.polls[position])
 
         def go_on(_: bool) -> None:

@@ -181,13 +181,6 @@ class ViewModel:
         self._chosen = None
         self.session.back()
 
-    def go_to(self, cursor: int) -> None:
-        """Go to the state after this number of steps. Show a notice if there are fewer steps."""
-        self.session.goto(cursor)
-        if self.session.cursor != cursor:
-            missing = "There is no step {cursor}: this branch has steps 0 to {steps}."
-            self.session.notice = tr(missing, cursor=cursor, steps=len(self.session.steps))
-
     def pick(self, what: object) -> None:
         """Act on a click on a line of a pane. `what` is the value that the line stands for, such as a branch."""
         match what:

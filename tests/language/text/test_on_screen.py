@@ -49,7 +49,7 @@ def parrots() -> Cast:
 @on_screen
 async def test_panes_and_dialogs_show_text_as_it_is(action: str) -> None:
     async with running(session_of(parrots(), steps=2)) as (app, pilot):
-        app.model.session.end()
+        app.session.end()
         app.say(TEXT)
         await do(app, pilot, *([action] if action != "end" else []))
         assert (app.screen is app.stepping) == (action == "end")

@@ -22,7 +22,7 @@ from consensus_lab.tui.opening import open_session
 async def step_and_save():
     async with SteppingApp(open_session("lock.py:recipe")).run_test() as pilot:
         await pilot.press("right", "right", "W")
-        print(pilot.app.model.session.cursor, file=open("cursor", "w"), flush=True)
+        print(pilot.app.session.cursor, file=open("cursor", "w"), flush=True)
 
 asyncio.run(step_and_save())
 """

@@ -68,9 +68,10 @@ def test_every_full_name_exists(pattern):
 
 def test_every_module_that_the_screen_preloads_or_must_not_load_exists():
     names = [*NEVER_IN_FIRST_FRAME, *NOT_FOR_START_PAGE]
-    for node in ast.walk(ast.parse((PACKAGE / "tui" / "preloading.py").read_text("utf-8"))):
+    sources = [(PACKAGE / "tui" / file).read_text("utf-8") for file in ("app.py", "preloading.py")]
+    for node in ast.walk(ast.parse("\n".join(sources))):
         match node:
-            case ast.Call(ast.Name("_imports"), arguments):
+            case ast.Call(ast.Name("imports"), arguments):
                 names += [argument.value for argument in arguments]
     assert "narrator.rounds" in names
     assert [name for name in names if not exists(f"consensus_lab.{name}")] == []

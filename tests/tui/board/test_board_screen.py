@@ -36,7 +36,7 @@ async def test_keys_move_by_rounds_and_the_step_view_is_at_the_same_moment() -> 
     async with running(open_session("paxos/one-proposer"), SMALL, view="board") as (app, pilot):
         await burst(app, pilot, "right", "space", "pagedown", "pageup")
         assert app.rounds.at == 2
-        cursor = app.model.session.cursor
+        cursor = app.session.cursor
         await burst(app, pilot, "e")
         assert f"step {cursor}/" in screen_text(app)
         await burst(app, pilot, "e", "question_mark")
@@ -44,7 +44,7 @@ async def test_keys_move_by_rounds_and_the_step_view_is_at_the_same_moment() -> 
         await burst(app, pilot, "escape", "ctrl+c")
         assert (app.rounds.at, "Press q to leave." in screen_text(app)) == (2, True)
         await burst(app, pilot, "e", "g", "1", "5", "enter", "right")
-        assert app.model.session.cursor == 16, "no key of a burst is lost"
+        assert app.session.cursor == 16, "no key of a burst is lost"
 
 
 @pytest.mark.long
@@ -70,7 +70,7 @@ async def test_the_start_page_opens_a_story_and_one_comes_back_to_it() -> None:
     second = list(scenario_files())[1]
     async with running(open_session(), SMALL, view="start") as (app, pilot):
         await burst(app, pilot, "escape", "right", "down", "enter")
-        assert (app.screen, app.model.session.name) == (app.board, second)
+        assert (app.screen, app.session.name) == (app.board, second)
         await burst(app, pilot, "right", "o")
         assert f"consensus-lab play {second}" in screen_text(app)
         await burst(app, pilot, "escape")

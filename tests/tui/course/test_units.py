@@ -20,6 +20,7 @@ from consensus_lab.tui.board.start import StartPage
 from consensus_lab.tui.course import ENTRANCE, PREFIX
 from consensus_lab.tui.course.draft import Draft
 from consensus_lab.tui.course.ending import Ending
+from consensus_lab.tui.course.entering import visit_own_system
 from consensus_lab.tui.course.entries import path_map, place_named
 from consensus_lab.tui.course.progress import ENDING, Place, Progress
 from consensus_lab.tui.course.shell import Shell
@@ -144,7 +145,7 @@ async def test_without_a_terminal_real_servers_name_the_command_that_finds_the_l
     async with running(open_session(), (80, 24), view="start") as (app, _):
         for system in systems:
             with pytest.raises(BadInput, match=r"needs a terminal: consensus-lab play$"):
-                app.run_own_system(system)
+                visit_own_system(app, system)
 
 
 def test_a_name_means_a_folder_before_a_unit_and_a_unit_before_a_lesson():

@@ -12,7 +12,6 @@ from consensus_lab.scenarios.replay import load_trace, replay
 from consensus_lab.tui.app import SteppingApp
 from consensus_lab.tui.keys import FOOTER, GROUPS, bindings, every_key
 from consensus_lab.tui.opening import open_session
-from consensus_lab.tui.step_view.view_model import ViewModel
 from consensus_lab.tui.step_view.widgets.pane import Pane
 from tests.tui.screens import (
     SIZES,
@@ -31,45 +30,45 @@ GOLDEN = Path(__file__).parent / "golden"
 
 PANES = ("space-time", "nodes", "queue", "rule", "branches", "why")
 EFFECT_OF = {
-    "right": lambda app: app.model.session.cursor == 4,
-    "left": lambda app: app.model.session.cursor == 2,
-    "u": lambda app: app.model.session.cursor == 2,
-    "space": lambda app: app.model.playing,
-    "plus": lambda app: app.model.speed == 4.0,
-    "minus": lambda app: app.model.speed == 1.0,
-    "home": lambda app: app.model.session.cursor == 0,
-    "end": lambda app: app.model.session.cursor == 15,
-    "pagedown": lambda app: app.model.session.cursor == 4,
-    "pageup": lambda app: app.model.session.cursor == 2,
-    "shift+right": lambda app: app.model.session.cursor == 13,
-    "shift+left": lambda app: app.model.session.cursor == 0,
-    "right_square_bracket": lambda app: app.model.session.cursor == 6,
-    "left_square_bracket": lambda app: app.model.session.cursor == 2,
-    "down": lambda app: app.model.next_steps.index(app.model.chosen) == 1,
-    "up": lambda app: app.model.next_steps.index(app.model.chosen) == len(app.model.next_steps) - 1,
-    "enter": lambda app: app.model.session.cursor == 4,
-    "t": lambda app: "fire coordinator VotesOverdue" in str(app.model.session.step),
-    "w": lambda app: "coordinator" in app.model.session.notice,
-    "s": lambda app: "no more requests" in app.model.session.notice,
-    "c": lambda app: app.model.session.branch.name == "The coordinator crashes",
-    "p": lambda app: app.model.session.branch.name.startswith("The coordinator pauses"),
-    "x": lambda app: app.model.session.branch.name.endswith("is lost"),
-    "d": lambda app: app.model.session.branch.name.endswith("is duplicated"),
-    "D": lambda app: app.model.session.branch.name.endswith("is delayed"),
-    "k": lambda app: app.model.session.branch.name == "Messages from the coordinator no longer reach p2",
-    "h": lambda app: app.model.session.notice == "No link is cut.",
-    "H": lambda app: "no link is cut" in app.model.session.notice,
-    "greater_than_sign": lambda app: "only one branch" in app.model.session.notice,
-    "less_than_sign": lambda app: "only one branch" in app.model.session.notice,
-    "n": lambda app: app.model.node == "p1",
-    "N": lambda app: app.model.node == "p2",
-    "3": lambda app: app.model.node == "p2",
-    "v": lambda app: "Every pane is shown" in app.model.session.notice,
-    "a": lambda app: app.model.ahead,
-    "A": lambda app: "Only a trace" in app.model.session.notice,
-    "G": lambda app: "Only a trace" in app.model.session.notice,
-    "full_stop": lambda app: app.model.session.cursor == 6,
-    "comma": lambda app: app.model.session.cursor == 2,
+    "right": lambda app: app.session.cursor == 4,
+    "left": lambda app: app.session.cursor == 2,
+    "u": lambda app: app.session.cursor == 2,
+    "space": lambda app: app.stepping.model.playing,
+    "plus": lambda app: app.stepping.model.speed == 4.0,
+    "minus": lambda app: app.stepping.model.speed == 1.0,
+    "home": lambda app: app.session.cursor == 0,
+    "end": lambda app: app.session.cursor == 15,
+    "pagedown": lambda app: app.session.cursor == 4,
+    "pageup": lambda app: app.session.cursor == 2,
+    "shift+right": lambda app: app.session.cursor == 13,
+    "shift+left": lambda app: app.session.cursor == 0,
+    "right_square_bracket": lambda app: app.session.cursor == 6,
+    "left_square_bracket": lambda app: app.session.cursor == 2,
+    "down": lambda app: app.stepping.model.next_steps.index(app.stepping.model.chosen) == 1,
+    "up": lambda app: app.stepping.model.next_steps.index(app.stepping.model.chosen) == len(app.stepping.model.next_steps) - 1,
+    "enter": lambda app: app.session.cursor == 4,
+    "t": lambda app: "fire coordinator VotesOverdue" in str(app.session.step),
+    "w": lambda app: "coordinator" in app.session.notice,
+    "s": lambda app: "no more requests" in app.session.notice,
+    "c": lambda app: app.session.branch.name == "The coordinator crashes",
+    "p": lambda app: app.session.branch.name.startswith("The coordinator pauses"),
+    "x": lambda app: app.session.branch.name.endswith("is lost"),
+    "d": lambda app: app.session.branch.name.endswith("is duplicated"),
+    "D": lambda app: app.session.branch.name.endswith("is delayed"),
+    "k": lambda app: app.session.branch.name == "Messages from the coordinator no longer reach p2",
+    "h": lambda app: app.session.notice == "No link is cut.",
+    "H": lambda app: "no link is cut" in app.session.notice,
+    "greater_than_sign": lambda app: "only one branch" in app.session.notice,
+    "less_than_sign": lambda app: "only one branch" in app.session.notice,
+    "n": lambda app: app.stepping.model.node == "p1",
+    "N": lambda app: app.stepping.model.node == "p2",
+    "3": lambda app: app.stepping.model.node == "p2",
+    "v": lambda app: "Every pane is shown" in app.session.notice,
+    "a": lambda app: app.stepping.model.ahead,
+    "A": lambda app: "Only a trace" in app.session.notice,
+    "G": lambda app: "Only a trace" in app.session.notice,
+    "full_stop": lambda app: app.session.cursor == 6,
+    "comma": lambda app: app.session.cursor == 2,
     "m": lambda app: app.screen is not app.stepping,
     "r": lambda app: app.screen is not app.stepping,
     "B": lambda app: app.screen is not app.stepping,
@@ -118,12 +117,13 @@ async def begin_again(app: SteppingApp, pilot: Pilot[None]) -> None:
         app.stepping.minimize()
     if app.theme != "textual-dark":
         app.theme = "textual-dark"
-    app.playback.play(False)
+    app.stepping.playback.play(False)
     session = scenario()
     session.captions = {2: ["Before."], 6: ["After."]}
     session.goto(3)
-    app.model = ViewModel(session)
-    app.model.choose(app.model.next_steps[0])
+    app.session = session
+    app.stepping._model = None  # Otherwise the new model would keep the speed and the chosen node.
+    app.stepping.model.choose(app.stepping.model.next_steps[0])
     app.show()
 
 
@@ -138,13 +138,13 @@ def test_that_test_presses_every_key() -> None:
 @on_screen
 async def test_tab_goes_through_every_pane() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):
-        seen, keys = set(), list(app.query_one(Footer).children)
+        seen, keys = set(), list(app.stepping.query_one(Footer).children)
         for _ in PANES:
             await pilot.press("tab")
             assert app.focused is not None
             seen.add(app.focused.id)
         assert seen == set(PANES)
-        assert list(app.query_one(Footer).children) == keys, "the footer is not composed again"
+        assert list(app.stepping.query_one(Footer).children) == keys, "the footer is not composed again"
 
 
 @pytest.mark.long
@@ -161,7 +161,7 @@ async def test_s_saves_a_picture(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     async with running(scenario()) as (app, pilot):
         await pilot.press("S")
-        assert ".svg" in app.model.session.notice
+        assert ".svg" in app.session.notice
     assert ["two-phase-commit" in picture for picture in pictures(tmp_path)] == [True]
 
 
@@ -175,7 +175,7 @@ async def test_w_saves_the_branch_that_is_looked_at_as_a_trace(tmp_path: Path, m
         await pilot.press("W")
         assert "consensus-lab play commits-1.trace" in screen_text(app)
         await pilot.press("W")
-        taken = [str(step) for step in app.model.session.steps]
+        taken = [str(step) for step in app.session.steps]
     assert len(taken) == 9
     for name in ("commits-1.trace", "commits-2.trace"):
         record, cast = load_trace(Path(name))
@@ -202,7 +202,7 @@ def pictures(folder: Path) -> list[str]:
 @on_screen
 async def test_the_help_screen_names_every_key_and_the_footer_the_main_ones() -> None:
     async with running(scenario(), SIZES["wide"]) as (app, pilot):
-        words = [str(key.description) for key in app.query_one(Footer).query("FooterKey")]
+        words = [str(key.description) for key in app.stepping.query_one(Footer).query("FooterKey")]
         assert words == [*(next(k.word for k in every_key() if k.action == name) for name in FOOTER), "palette"]
         await do(app, pilot, "help")
         text = " ".join(screen_text(app).split())

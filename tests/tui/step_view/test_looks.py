@@ -118,9 +118,9 @@ async def test_nothing_is_cut_off_at_the_edge(size: str) -> None:
             await do(app, pilot, "forward")
             text = screen_text(app)
             assert all(len(line) <= width for line in text.splitlines())
-            assert f"✓ {len(app.model.world.cast.invariants)} invariant" in text.splitlines()[0]
-            assert f"step {app.model.session.cursor}/" in text.splitlines()[0]
+            assert f"✓ {len(app.stepping.model.world.cast.invariants)} invariant" in text.splitlines()[0]
+            assert f"step {app.session.cursor}/" in text.splitlines()[0]
             footer = text.splitlines()[-1]
             assert all(key.word in footer for key in every_key() if key.word)
-            told = " ".join(" ".join(app.model.session.narration()).split())
+            told = " ".join(" ".join(app.session.narration()).split())
             assert set(told.split()) <= set(text.split())

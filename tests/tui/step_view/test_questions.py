@@ -39,10 +39,10 @@ async def test_the_steps_of_an_answer_are_marked_until_the_key_comes_again() -> 
         await pilot.press("y", "enter")
         assert "a2 receives Accept 1.p1 red from p1, and rejects it" in " ".join(screen_text(app).split())
         await pilot.press("escape")
-        assert 24 in app.model.marked
-        assert 20 not in app.model.marked, "what a3 promised has nothing to do with a2"
+        assert 24 in app.stepping.model.marked
+        assert 20 not in app.stepping.model.marked, "what a3 promised has nothing to do with a2"
         await pilot.press("y")
-        assert not app.model.marked
+        assert not app.stepping.model.marked
 
 
 @pytest.mark.long

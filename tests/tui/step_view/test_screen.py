@@ -74,12 +74,12 @@ async def test_playing_stops_when_nothing_can_happen() -> None:
     session = scenario()
     session.goto(13)
     async with running(session) as (app, pilot):
-        app.model.speed = 32.0
+        app.stepping.model.speed = 32.0
         await pilot.press("space")
-        while app.model.playing:
+        while app.stepping.model.playing:
             await pilot.pause()
-        assert app.model.session.cursor == 15
-        assert app.model.session.notice.startswith("Nothing more can happen")
+        assert app.session.cursor == 15
+        assert app.session.notice.startswith("Nothing more can happen")
 
 
 @on_screen
@@ -89,18 +89,18 @@ async def test_the_catalogue_opens_another_story_and_searches_by_title() -> None
         assert title_of("two-phase-commit/one-votes-no") in screen_text(app)
         await pilot.press("down", "enter")
         await settled(app, pilot)
-        assert app.model.session.name == "two-phase-commit/one-votes-no"
+        assert app.session.name == "two-phase-commit/one-votes-no"
         assert "two-phase-commit/one-votes-no" in screen_text(app)
         await typed(app, pilot, "o", *"paxos duel", "enter")
-        assert app.model.session.name == "paxos/duel"
+        assert app.session.name == "paxos/duel"
 
 
 @on_screen
 async def test_the_partition_editor_parts_the_nodes() -> None:
     async with running(scenario()) as (app, pilot):
         await pilot.press("right", "P", "down", "down", "right", "enter")
-        assert app.model.session.branch.name.startswith("The network splits, and cuts ")
-        assert "The network splits" in app.model.session.branch.name
+        assert app.session.branch.name.startswith("The network splits, and cuts ")
+        assert "The network splits" in app.session.branch.name
         assert " partition p1 | coordinator p2 " in "".join(screen_text(app).splitlines()[3:]), "in the diagram"
 
 
@@ -115,7 +115,7 @@ async def test_hiding_a_node_and_a_kind_of_event() -> None:
         heads, diagram = app.stepping.query_one("#heads"), app.stepping.query_one("#space-time")
         assert "p2" not in heads.lines[0].plain
         assert not any("Ack" in diagram.render_line(y).text for y in range(diagram.size.height))
-        assert app.model.hidden.nodes == {"p2"}
+        assert app.stepping.model.hidden.nodes == {"p2"}
 
 
 @on_screen
@@ -133,7 +133,7 @@ async def test_cutting_without_a_chosen_message_asks_for_the_link() -> None:
         await pilot.press("k")
         assert app.screen.query_one(OptionList).option_count == 6
         await pilot.press("down", "enter")
-        assert app.model.session.branch.name.startswith("Messages from ")
+        assert app.session.branch.name.startswith("Messages from ")
 
 
 # -- mouse -------------------------------------------------------------------------------------------------------------
@@ -144,7 +144,7 @@ async def test_a_click_on_a_row_travels_there() -> None:
     async with running(scenario()) as (app, pilot):
         await do(app, pilot, "travel(9)")
         await pilot.click("#space-time", offset=(30, app.stepping.query_one(SpaceTimeView).diagram.line_of(4)))
-        assert app.model.session.cursor == 4
+        assert app.session.cursor == 4
 
 
 @on_screen
@@ -154,7 +154,7 @@ async def test_a_click_on_an_offer_takes_it() -> None:
         queue = app.stepping.query_one("#queue")
         line = next(y for y, text in enumerate(queue.lines) if "p1  DecisionOverdue" in text.plain)
         await pilot.click("#queue", offset=(10, line + 1 - queue.scroll_offset.y))
-        assert str(app.model.session.step.choice) == "fire p1 DecisionOverdue(T1)"
+        assert str(app.session.step.choice) == "fire p1 DecisionOverdue(T1)"
 
 
 @on_screen
@@ -163,10 +163,10 @@ async def test_a_click_chooses_a_node_or_opens_a_branch() -> None:
         nodes = app.stepping.query_one("#nodes")
         line = next(y for y, what in enumerate(nodes.meanings) if what == "p2")
         await pilot.click("#nodes", offset=(8, line + 1))
-        assert app.model.node == "p2"
+        assert app.stepping.model.node == "p2"
         await do(app, pilot, "travel(2)", "model('crash')")
         await pilot.click("#branches", offset=(5, 1))
-        assert app.model.session.branch.name == "main"
+        assert app.session.branch.name == "main"
 
 
 # -- palette, themes, colours ------------------------------------------------------------------------------------------
@@ -176,11 +176,11 @@ async def test_a_click_chooses_a_node_or_opens_a_branch() -> None:
 async def test_the_palette_finds_actions_choices_and_scenarios() -> None:
     async with running(scenario(), SIZES["narrow"]) as (app, pilot):
         for letters, happened in (
-            ("the end of the recorded", lambda app: app.model.session.cursor == 15),
-            ("p2 torn", lambda app: "p2 crashes in the middle of a write" in app.model.session.branch.name),
-            ("ack-lost", lambda app: app.model.session.name == "two-phase-commit/ack-lost"),
+            ("the end of the recorded", lambda app: app.session.cursor == 15),
+            ("p2 torn", lambda app: "p2 crashes in the middle of a write" in app.session.branch.name),
+            ("ack-lost", lambda app: app.session.name == "two-phase-commit/ack-lost"),
         ):
-            await do(app, pilot, f"travel({4 - app.model.session.cursor})")
+            await do(app, pilot, f"travel({4 - app.session.cursor})")
             await typed(app, pilot, "ctrl+p", *letters)
             await pilot.press("down", "enter")
             await settled(app, pilot)
@@ -278,7 +278,7 @@ def toy_claims():
 @on_screen
 async def test_the_reason_for_an_impossible_step_is_shown() -> None:
     async with running(toy_session(4)) as (app, pilot):
-        app.model.take(Crash("n2"))
+        app.stepping.model.take(Crash("n2"))
         await do(app, pilot, "model('turn_node', 1)", "model('sync')")
         assert "Cannot sync n2: n2 is down." in screen_text(app)
 
@@ -288,7 +288,7 @@ async def test_the_reason_for_an_impossible_step_is_shown() -> None:
 async def test_the_reason_is_shown_beside_a_maximized_pane(pane: str, shows: str) -> None:
     async with running(toy_session(4)) as (app, pilot):
         app.stepping.set_focus(app.stepping.query_one(pane))
-        app.model.take(Crash("n2"))
+        app.stepping.model.take(Crash("n2"))
         await do(app, pilot, "zoom", "model('turn_node', 1)", "model('sync')")
         assert "Cannot sync n2: n2 is down." in screen_text(app)
         assert shows in screen_text(app).splitlines()[2], "it begins below the bar, and a lane keeps its name"
@@ -339,7 +339,7 @@ async def test_of_many_refuted_invariants_one_is_explained_and_the_narration_is_
         text = screen_text(app)
         assert "✗ Unsafe proposal: " in text
         assert "and 4 more: P2b P2a P2 Agreement" in text
-        assert "¶ " + " ".join(app.model.session.last_narration[1][0].split()[:3]) in text
+        assert "¶ " + " ".join(app.session.last_narration[1][0].split()[:3]) in text
 
 
 @on_screen
@@ -354,9 +354,9 @@ async def test_a_row_where_an_invariant_fell_stays_marked() -> None:
 async def test_goto_asks_for_a_number_and_shows_a_notice_for_an_unknown_step() -> None:
     async with running(scenario()) as (app, pilot):
         await pilot.press("g", "9", "enter")
-        assert app.model.session.cursor == 9
+        assert app.session.cursor == 9
         await pilot.press("g", "9", "9", "enter")
-        assert app.model.session.cursor == 15
+        assert app.session.cursor == 15
         assert "There is no step 99: this branch has steps 0 to 15." in screen_text(app)
 
 

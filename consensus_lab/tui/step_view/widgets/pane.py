@@ -26,7 +26,7 @@ Line = tuple[Text, object]
 
 
 class Pane(ScrollView, can_focus=True, inherit_bindings=False):
-    """Shows the lines that `compose_lines` returns. It has no keys of its own, so those of the app work in it."""
+    """Shows the lines that `compose_lines` returns. It has no keys of its own, so those of the screen work in it."""
 
     leaves_margin = False  # whether its lines always keep the last column free, where a scrollbar may appear
 
@@ -134,7 +134,7 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
             self.scroll_to(y=max(line - height // 2, 0), animate=False, force=True)
 
     def on_click(self, event: events.Click) -> None:
-        """Tell the app which value the clicked line stands for, such as a node or a step."""
+        """Tell the screen which value the clicked line stands for, such as a node or a step."""
         offset = event.get_content_offset(self)
         if not offset or self._shown is None:
             return

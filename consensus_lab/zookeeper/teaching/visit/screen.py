@@ -72,7 +72,6 @@ class VisitApp(LiveApp):
         requests = recent_requests(servers.ensemble.folder)
         warnings = servers.feed.followed.warnings
         super().__init__(window, requests, servers.show, warnings, view="board", preferences=preferences)
-        self.board_class = OwnBoard
         self.servers = servers
         self.executor = executor
         self.contest = contest
@@ -80,6 +79,9 @@ class VisitApp(LiveApp):
         self.chosen_exercise = ""  # the exercise in it, if any
         self.has_visited = False  # whether a visit has ended, in whatever way
         self.setback = ""  # why the last visit has ended early, if it has
+
+    def make_board(self) -> OwnBoard:
+        return OwnBoard()
 
     def on_mount(self) -> None:
         # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
@@ -150,12 +152,11 @@ class GuideScreen(SheetScreen):
         Binding("enter,space", "forward"),
         Binding("full_stop", "blank"),
         Binding("T", "app.next_theme"),
-        Binding("q,ctrl+c", "app.quit"),
+        Binding("q,ctrl+c", "app.quit", priority=True),
         Binding("ctrl+z", "app.suspend_process"),
         Binding("up", "scroll(-1)"),
         Binding("down", "scroll(1)"),
     ]
-    stays = True
     app: VisitApp
 
     def largest_stage(self) -> tuple[int, int]:

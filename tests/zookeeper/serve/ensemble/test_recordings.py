@@ -462,5 +462,5 @@ async def test_the_screen_does_not_say_that_the_simulators_rule_ran_on_the_real_
         await pilot.resize_terminal(170, 50)
         await settled(app, pilot)
         assert "(simulated with rule follow_proposal)" in screen_text(app)
-        shown = Rule().compose_lines(app.model, Colours(app.current_theme), 80)
+        shown = Rule().compose_lines(app.stepping.model, Colours(app.current_theme), 80)
         assert shown[0][0].plain == " In the simulator: Follower.follow_proposal"
