@@ -15,7 +15,7 @@ pytestmark = pytest.mark.long
 SOURCES = sorted(Path(consensus_lab.tui.__file__).parent.rglob("*.py"))
 BELOW = (
     "language installation whole_files kernel presentation sim scenarios net.platforms board grading "
-    "course.turns course.steps course.work tui"
+    "plugins user_code narrator course.turns course.steps course.work tui"
 )
 ALLOWED = tuple(f"consensus_lab.{floor}" for floor in BELOW.split())
 OF_STEPS = {"Lock", "Part", "Report", "Turn"}

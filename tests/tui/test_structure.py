@@ -1,10 +1,12 @@
-"""Two properties of the screen's source: its imports have no cycle, and Textual can read its signatures."""
+"""The screen's source has no import cycle, and Textual can find its actions and read their signatures."""
 
 import ast
 from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
 from itertools import chain
+
+from textual.app import App
 
 from tests.alone import REPO
 
@@ -42,6 +44,20 @@ def test_the_modules_of_the_screen_import_each_other_in_no_cycle():
 def test_only_the_entry_points_and_other_apps_import_the_app():
     importers = {name for name, nodes in modules().items() if "consensus_lab.tui.app" in imported_modules(nodes)}
     assert importers == {"consensus_lab.tui.__init__", "consensus_lab.tui.live"}
+
+
+def test_each_action_that_a_key_or_a_click_asks_of_the_app_is_defined_by_an_app():
+    """Textual silently ignores an action that does not exist."""
+    asked = set()
+    methods = set(dir(App))
+    for node in chain(*modules().values()):
+        match node:
+            case ast.Constant(str(text)) if text.startswith("app."):
+                name = text.removeprefix("app.").partition("(")[0]
+                asked.add(f"action_{name}")
+            case ast.ClassDef(name="KeysInOrder" | "SteppingApp" | "VisitApp", body=members):
+                methods |= {member.name for member in members if isinstance(member, Function)}
+    assert asked - methods == set()
 
 
 def names_only_for_types(nodes: list[ast.AST]) -> Iterator[str]:

@@ -51,7 +51,7 @@ def enter_learn(app: Shell, lesson: Lesson) -> None:
 
 def visit_own_system(app: Shell, system: OwnSystem) -> Place | None:
     """Return the place of the lesson that the learner has picked there, if any. Raises BadInput."""
-    # The system's own command would have to name each of the learner's files, which the start page finds itapp.
+    # The system's own command would have to name each of the learner's files, which the start page finds itself.
     return _lend_terminal(app, partial(child_commands.run_own_system, system, app.progress.folders), ["play"])
 
 

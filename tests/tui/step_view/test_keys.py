@@ -45,7 +45,9 @@ EFFECT_OF = {
     "right_square_bracket": lambda app: app.session.cursor == 6,
     "left_square_bracket": lambda app: app.session.cursor == 2,
     "down": lambda app: app.stepping.model.next_steps.index(app.stepping.model.chosen) == 1,
-    "up": lambda app: app.stepping.model.next_steps.index(app.stepping.model.chosen) == len(app.stepping.model.next_steps) - 1,
+    "up": lambda app: (
+        app.stepping.model.next_steps.index(app.stepping.model.chosen) == len(app.stepping.model.next_steps) - 1
+    ),
     "enter": lambda app: app.session.cursor == 4,
     "t": lambda app: "fire coordinator VotesOverdue" in str(app.session.step),
     "w": lambda app: "coordinator" in app.session.notice,
