@@ -95,10 +95,10 @@ def test_a_stop_that_cannot_be_read_names_every_form() -> None:
 @pytest.mark.parametrize("action", ["run_until", "breakpoints"])
 def test_a_stop_that_names_something_unknown_is_refused_at_once(action: str, typed: str, reason: str) -> None:
     app = SteppingApp(open_session("paxos/duel"))
-    app.show = lambda: None  # type: ignore[method-assign]
-    {"run_until": app.stepping._run_until, "breakpoints": app.stepping._toggle_breakpoint}[action](typed)
-    assert reason in app.session.notice
-    assert app.stepping.model.breakpoints == []
+    with app._context():  # A screen finds its app in the context, and this app does not run.
+        {"run_until": app.stepping._run_until, "breakpoints": app.stepping._toggle_breakpoint}[action](typed)
+        assert reason in app.session.notice
+        assert app.stepping.model.breakpoints == []
 
 
 @pytest.mark.long

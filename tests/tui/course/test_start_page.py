@@ -193,7 +193,7 @@ async def test_the_mouse_reaches_the_tabs_a_side_trip_and_the_button() -> None:
         ("escape T", ["StartPage"]),
         ("right enter right", ["BoardScreen"]),
         ("right f o escape", ["BoardScreen"]),
-        ("right enter e", []),
+        ("right enter e", ["SteppingScreen"]),
         ("enter escape", ["BoardScreen", "StartPage"]),
         ("ctrl+p escape", ["StartPage"]),
         ("ctrl+p d u e l enter", ["BoardScreen"]),
