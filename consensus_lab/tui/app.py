@@ -167,6 +167,10 @@ class SteppingApp(Shell):
                     screen.motion.finish()
         await super().on_event(event)
 
+    def is_ready_for_key(self) -> bool:
+        """The step view is slow to paint, so keys that are typed ahead there must not wait for a frame each."""
+        return self.board is None and not self._has_only_start_page and self.screen is self.stepping
+
     def takes_text(self, event: events.Key | events.Paste) -> bool:
         """Offer a key or a pasted text to the board, where the viewer may be typing. Return whether it was used."""
         if self.board is None or self.screen is not self.board:

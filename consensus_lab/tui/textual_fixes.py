@@ -156,6 +156,10 @@ class KeysInOrder(App[None], inherit_bindings=False):
             self.show()
         return was_handled
 
+    def is_ready_for_key(self) -> bool:
+        """Whether the screen in front is done with a key as soon as its action has returned."""
+        return False
+
     def takes_text(self, event: events.Key | events.Paste) -> bool:
         """Give the event to a line that is being typed outside an `Input`. Return False if there is no such line."""
         return False
@@ -203,9 +207,10 @@ class KeysInOrder(App[None], inherit_bindings=False):
         if not was_handled:
             await super().on_event(event)
 
-        # Let the event loop run for a while, so that a screen or a dialog can open, handle the key, or close.
-        for _ in range(TURNS):
-            await asyncio.sleep(0)
+        if self.screen is not screen or not self.is_ready_for_key():
+            # Let the event loop run for a while, so that a screen or a dialog can open, handle the key, or close.
+            for _ in range(TURNS):
+                await asyncio.sleep(0)
 
     def _intended_key(self, event: events.Key) -> events.Key:
         """Work out which key was pressed, even if Caps Lock or an input method has changed its character.
