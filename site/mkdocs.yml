@@ -179,6 +179,8 @@ nav: # "Next" follows lessons/path.toml, and elsewhere this order. The build put
       - Commit and consensus together:
           - Two-phase commit on replicated groups: replicated-commit.md
       - Projects:
+          - LESSON commit
+          - LESSON consensus
           - LESSONS
   - Use ZooKeeper:
       - The service:
