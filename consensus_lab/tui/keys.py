@@ -38,7 +38,6 @@ GROUPS: Groups = {
         Key("comma", "follow(-1)", ",", "go back to the previous narration"),
         Key("r", "run_until", "r", "run until a claim holds, or until a message, decision or refusal"),
         Key("B", "breakpoints", "B", "set breakpoints, where playback stops"),
-        # Each row has Textual's names of the keys, the action, the key as the help screen shows it, and its help text.
         # Travel stops at the first step, so this huge number means "all the way".
         Key("home", "travel(-1000000000)", "home", "go to the beginning"),
         Key("end", "end", "end", "go to the end of the recorded steps"),

@@ -33,7 +33,10 @@ class Choice(NamedTuple):
 
 
 def choices_among(lessons: Sequence[str]) -> Iterator[Choice]:
-    """Each of these lessons, after the units that begin in it. Raises BadInput."""
+    """List what a teacher may have assigned, given the lessons that were handed in. Raises BadInput.
+
+    Each lesson comes after the units that begin in it.
+    """
 
     @cache
     def tests_of(lesson: str) -> Report:
@@ -49,7 +52,8 @@ def choices_among(lessons: Sequence[str]) -> Iterator[Choice]:
         for unit in units():
             tasks = tasks_of(unit) if lesson in (each.name for each in unit.lessons) else []
             handed_in = [task.lesson for task in tasks if task.lesson in lessons]
-            if handed_in and handed_in[0] == lesson:
+            is_first_lesson_of_unit = handed_in[:1] == [lesson]  # This lists each unit only once.
+            if is_first_lesson_of_unit:
                 yield Choice(name_of(unit), is_whole_lesson=False, points=sum(map(points_of, tasks)))
         yield Choice(lesson, is_whole_lesson=True, points=tests_of(lesson).max_score)
 

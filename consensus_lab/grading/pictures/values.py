@@ -73,9 +73,10 @@ def chips_of(item: object, index: int) -> Chip | None:
 
 @singledispatch
 def shown_part(judged: object, name: str, value: object) -> object:
-    """What a picture shows of this value, which is a field of the judged object or an argument of its rule.
+    """What a picture shows of a field or an argument of `judged`, the student's object under test.
 
-    A subject may leave out what no exercise is about, or put `Words` in the place of a value.
+    By default, that is the whole value. A protocol can register its own version for its classes, which leaves out what
+    no exercise is about, or describes the value in `Words`.
     """
     return value
 

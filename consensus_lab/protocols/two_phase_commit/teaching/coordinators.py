@@ -175,7 +175,8 @@ def reason_of_coordinator(view: View) -> Thought | None:
                 me, tr("A majority of us has stored every yes, so I commit.")
             )
         return None
-    # Without any vote, a crash may have wiped out the count. A no is in `informed`.
+    # Without any vote, a crash may have wiped out the count. `informed` has those who
+    # know the decision, which includes a participant that has voted no.
     voters = yes_voters(coordinator)
     lacks_vote = bool(voters) and voters != coordinator.participants
     has_given_up = isinstance(verdict, Abort) and not coordinator.informed
@@ -193,10 +194,11 @@ def reason_of_coordinator(view: View) -> Thought | None:
 def _tally_of_participants(
     view: View, coordinator: AnyCoordinator, yes_record: type
 ) -> Tally | None:
-    """Count the votes, until a participant acknowledges the decision."""
+    """Count the votes in phase 1, and in phase 2 those who know the decision."""
     members = coordinator.participants
     informed = coordinator.informed
-    # Only an acknowledgment can have come from a participant that has voted yes.
+    # A participant is `informed` once it has voted no or acknowledged the decision. So
+    # if one of them has voted yes, it has acknowledged, and phase 2 has begun.
     has_acknowledgement = any(records(view, node, yes_record) for node in informed)
     if has_acknowledgement or (informed and not takes_votes(view)):
         text = tr("{count} of {all} replied", count=len(informed), all=len(members))

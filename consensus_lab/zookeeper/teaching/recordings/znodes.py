@@ -310,7 +310,7 @@ def _with_narrow_boxes(board: Board) -> Board:
 
 
 def board_of(badges: Mapping[str, Chip], tree: KnownTree) -> Board:
-    """The same for servers on a log of their own, which is not drawn. They record only the newest znodes."""
+    """Draw only the tree, for servers that run on another log than ZAB's. They record only the newest znodes."""
     servers = Grid(tuple(badges), {}, {})
     return Board(badges, servers, beside=_drawn(tree, may_forget=True), on_arrows={"Write": tr("write")})
 

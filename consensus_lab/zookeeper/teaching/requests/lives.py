@@ -73,7 +73,10 @@ def protocol_of(events: Iterable[Event]) -> str:
 
 
 class Joining:
-    """Takes events in the order of their times. `lives` are in the order of their first steps."""
+    """Groups the recorded events of all servers into one `Life` for each client request.
+
+    It takes the events in the order of their times, so `lives` are in the order of their first steps.
+    """
 
     def __init__(self, recordings: Sequence[Recorded]) -> None:
         events: list[Event] = []
