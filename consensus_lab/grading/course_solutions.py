@@ -170,7 +170,7 @@ COURSE_SOLUTIONS: dict[str, dict[str, int]] = {
         "OneWorker": 3072449357,
     },
     "25_consensus": {
-        "NoFaults": 1873882134,
+        "NoFaults": 1541136590,
     },
 }
 """The checksum of each solution's code, by the names of its lesson and its exercise."""

@@ -145,15 +145,20 @@ class Server(Process):
     def safe_value(self) -> str:
         """Of all the reported votes, only the highest can have been chosen."""
         votes = [vote for vote in self.promises.values() if vote is not None]
-        return max(votes, key=lambda vote: vote.ballot).value if votes else self.value
+        if votes:
+            return max(votes, key=lambda vote: vote.ballot).value
+        assert self.value is not None  # Only a server with a value starts a ballot.
+        return self.value
 
     @upon(Accepted)
     def count_vote(self, accepted: Accepted, ctx: Context) -> None:
-        if accepted.ballot == self.ballot and self.decision is None:
-            self.voters |= {ctx.sender}
-            if self.is_majority(len(self.voters)):
-                self.learn(Decided(self.proposal.value), ctx)
-                ctx.broadcast(self.others, Decided(self.decision))
+        if self.proposal is None or accepted.ballot != self.proposal.ballot:
+            return
+        self.voters |= {ctx.sender}
+        if self.is_majority(len(self.voters)) and self.decision is None:
+            decided = Decided(self.proposal.value)
+            self.learn(decided, ctx)
+            ctx.broadcast(self.others, decided)
 
     @upon(Nack)
     def note_rival(self, nack: Nack, ctx: Context) -> None:

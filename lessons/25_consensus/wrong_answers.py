@@ -360,10 +360,6 @@ class ReusesABallot(Server):
         ctx.broadcast(self.servers, Prepare(self.ballot))
         ctx.set_timer(Overdue(), *WAIT)
 
-    def count_vote(self, accepted, ctx):
-        if self.proposal is not None:
-            super().count_vote(accepted, ctx)
-
 
 @bug("Crashes")
 class NeverAnnouncesAfterACrash(Server):

@@ -23,8 +23,17 @@ USES = re.compile(r"^USES = (.*)", re.MULTILINE)
 """In the tests of a project: the lessons on whose answers it builds."""
 MADE_OF_THE_LIBRARY = {"21_log/solution_raft"}
 """These only put the library's rules together, which earns points only with --lenient."""
-WRONG_EXERCISES = {"0.4.0:14_queues_and_barriers/solution": {"FairQueue"}}
-"""This queue could pass over a more urgent element, which the test of 0.4.0 did not notice."""
+WRONG_EXERCISES = {
+    "0.4.0:14_queues_and_barriers/solution": {"FairQueue"},
+    "0.5.0:07_znodes/solution": {"Increment"},
+    "0.7.0:07_znodes/solution": {"Increment"},
+    "0.5.0:11_services/solution": {"LastingInstance"},
+    "0.8.0:11_services/solution": {"LastingInstance"},
+    "0.5.0:12_locks/solution": {"ExclusiveLock", "SturdyLock"},
+    "0.6.0:12_locks/solution": {"ExclusiveLock", "SturdyLock"},
+}
+"""These solutions had faults that the tests of their releases did not notice. For example, the queue could pass over a
+more urgent element. The upgrade notes of 0.14.0 name the others."""
 IN_CI = ["0.4.0:14_queues_and_barriers/solution", f"{LAST_RELEASE}:03_paxos/solution"]
 
 

@@ -27,11 +27,11 @@ opened = set()
 sys.addaudithook(lambda event, values: event == "open" and isinstance(values[0], str) and opened.add(values[0]))
 
 from consensus_lab.site.cache.parts import make
-from consensus_lab.site.cache.store import Part, Product
+from consensus_lab.site.cache.store import CacheKey, Product
 
 results = []
 for product, arguments, kind in json.load(sys.stdin):
-    make(Part("en", Product[product], tuple(arguments), kind))
+    make(CacheKey("en", Product[product], tuple(arguments), kind))
     results.append(sorted(map(os.path.abspath, opened)))
     opened.clear()
 print(json.dumps(results))
