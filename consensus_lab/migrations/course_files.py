@@ -8,6 +8,7 @@ OF_SOLUTIONS: dict[str, tuple[int, ...]] = {
     "22_store": (2178227709, 2321553281, 3373836795),
     "23_own_zookeeper": (1873066492,),
     "24_workers": (1817372300, 3293590319, 3642246595),
+    "25_consensus": (569841078, 36122235, 2763461659),
 }
 """The checksums of the first paragraphs of each project's solutions."""
 

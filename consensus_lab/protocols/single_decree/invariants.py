@@ -48,7 +48,7 @@ def validity(view: View) -> str | None:
             values = ", ".join(proposed)
             return (
                 f"{node} has decided {render(value)}, "
-                f"which is not among the values of this run ({values})"
+                f"but this run's values are {values}"
             )
     return None
 

@@ -49,7 +49,7 @@ def world_after(*choices):
         ([Submit("s1", RED), Submit("s1", BLUE)], ["Reversed decision: s1 has decided red, and then blue"]),
         (
             [Submit("s1", Propose("green"))],
-            ["Invented value: s1 has decided green, which is not among the values of this run (red, blue)"],
+            ["Invented value: s1 has decided green, but this run's values are red, blue"],
         ),
     ],
     ids=["agreed", "decider crashed", "reversed", "invented"],
