@@ -27,10 +27,12 @@ WRONG_EXERCISES = {
     "0.4.0:14_queues_and_barriers/solution": {"FairQueue"},
     "0.5.0:07_znodes/solution": {"Increment"},
     "0.7.0:07_znodes/solution": {"Increment"},
+    "0.8.0:07_znodes/solution": {"Increment"},
     "0.5.0:11_services/solution": {"LastingInstance"},
     "0.8.0:11_services/solution": {"LastingInstance"},
     "0.5.0:12_locks/solution": {"ExclusiveLock", "SturdyLock"},
     "0.6.0:12_locks/solution": {"ExclusiveLock", "SturdyLock"},
+    "0.8.0:12_locks/solution": {"ExclusiveLock", "SturdyLock"},
 }
 """These solutions had faults that the tests of their releases did not notice. For example, the queue could pass over a
 more urgent element. The upgrade notes of 0.14.0 name the others."""
