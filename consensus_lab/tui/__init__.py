@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from consensus_lab.presentation.journey import Journeys
     from consensus_lab.tui.app import SteppingApp
     from consensus_lab.tui.board.lecture import Talk
-    from consensus_lab.tui.live import Servers
+    from consensus_lab.tui.live.run import Servers
     from consensus_lab.tui.session import LiveSession, Session
 
 # With the kitty keyboard protocol, Textual loses keys and garbles the text of input methods, and we need none of its
@@ -139,7 +139,7 @@ def follow(
     # cost nothing while the screen is still. Textual reads this setting when it is imported.
     os.environ.setdefault("TEXTUAL_FPS", "240")
     from consensus_lab.course.steps.preferences import Preferences
-    from consensus_lab.tui.live import LiveApp
+    from consensus_lab.tui.live.app import LiveApp
 
     _run(LiveApp(session, journeys, real, warnings, view=view, preferences=Preferences.of_user()))
 

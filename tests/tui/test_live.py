@@ -16,7 +16,7 @@ from consensus_lab.sim import Crash, World
 from consensus_lab.sim.pickers import Seeded, steps_of
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
-from consensus_lab.tui.live import LiveApp
+from consensus_lab.tui.live.app import LiveApp
 from consensus_lab.tui.session import LiveSession
 from tests.tui.screens import on_screen, screen_text, settled, toy_session
 
@@ -102,7 +102,7 @@ async def test_the_board_plays_each_new_round_and_leaves_a_viewer_of_the_past_al
 @pytest.mark.long
 @on_screen
 async def test_under_load_the_board_skips_rounds_and_says_so() -> None:
-    with patch("consensus_lab.tui.live.MOST_BEHIND", 2), patch("consensus_lab.tui.live.HURRY", 1):
+    with patch("consensus_lab.tui.live.board.MOST_BEHIND", 2), patch("consensus_lab.tui.live.board.HURRY", 1):
         async with watching(live(2, 20)) as (app, pilot):
             for _ in range(8):
                 app.look()

@@ -5,7 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from consensus_lab.tui.live import LiveApp
+from consensus_lab.tui.live.app import LiveApp
 from tests.tui.screens import on_screen, screen_text, settled
 from tests.tui.test_live import live
 

@@ -37,13 +37,24 @@ def imported_modules(nodes: list[ast.AST]) -> set[str]:
 
 
 def test_the_modules_of_the_screen_import_each_other_in_no_cycle():
-    graph = {name: imported_modules(nodes) for name, nodes in modules().items() if ".tui." in name}
+    graph = {name: imported_modules(nodes) for name, nodes in modules().items()}
     TopologicalSorter(graph).prepare()  # This raises an error that names the cycle.
 
 
-def test_only_the_entry_points_and_other_apps_import_the_app():
-    importers = {name for name, nodes in modules().items() if "consensus_lab.tui.app" in imported_modules(nodes)}
-    assert importers == {"consensus_lab.tui.__init__", "consensus_lab.tui.live"}
+def test_only_the_entry_points_and_other_apps_import_an_app():
+    apps = {name for name in modules() if name.endswith(".app")}
+    importers = {name for name, nodes in modules().items() if apps & imported_modules(nodes)}
+    assert importers - apps == {"consensus_lab.tui.__init__", "consensus_lab.zookeeper.teaching.visit.opening"}
+
+
+def test_no_screen_names_the_class_of_an_app():
+    """An app in the same module would need no import."""
+    naming_modules = set()
+    for module, nodes in modules().items():
+        for node in nodes:
+            if isinstance(node, ast.Name) and node.id.endswith("App") and node.id != "App":
+                naming_modules.add(module.rpartition(".")[2])
+    assert naming_modules == {"app", "__init__", "opening"}
 
 
 def test_each_action_that_a_key_or_a_click_asks_of_the_app_is_defined_by_an_app():

@@ -13,7 +13,7 @@ from consensus_lab.zookeeper.teaching.recordings.log_following import follow
 from consensus_lab.zookeeper.teaching.requests.journeys import RecordedRequests
 
 if TYPE_CHECKING:  # `tui.follow` must be the first to import Textual
-    from consensus_lab.tui.live import Servers
+    from consensus_lab.tui.live.run import Servers
 
 FETCHES_BEFORE_OPENING = 10
 """These reach the present of an ensemble that has had little to do. With a busy one, the board catches up later."""

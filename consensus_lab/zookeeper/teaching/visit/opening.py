@@ -37,8 +37,7 @@ def visit(
     os.environ.setdefault("TEXTUAL_FPS", "240")  # See `tui.follow`. It must come before Textual is imported.
     sys.setswitchinterval(THREAD_TURN)
     with tui.refusing_input(), running(ensemble, own) as servers, ThreadPoolExecutor(max_workers=1) as executor:
-        from consensus_lab.zookeeper.teaching.visit.screen import VisitApp
-        from consensus_lab.zookeeper.teaching.visit.whole_screen import WholeApp
+        from consensus_lab.zookeeper.teaching.visit.app import VisitApp, WholeApp
 
         names = CONTENDERS if keep_command else CLIENTS
         with closing(Contest(servers, lock, names)) if lock else nullcontext() as contest:
@@ -51,7 +50,7 @@ def visit(
         click.echo(tr("Your servers are shutting down."))
     if app.return_code:
         sys.exit(app.return_code)
-    return app.chosen_lesson, app.chosen_exercise
+    return app.state.chosen_lesson, app.state.chosen_exercise
 
 
 def print_lock_visit(own: OwnRules, lock: OwnLock) -> bool:

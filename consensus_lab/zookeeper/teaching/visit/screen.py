@@ -4,16 +4,12 @@ import asyncio
 import time
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from math import inf
-from pathlib import Path
 from typing import ClassVar
 
 from textual.binding import Binding, BindingType
 
-from consensus_lab import tui
 from consensus_lab.board.terminal import Span, motion_seconds
-from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.escaping import one_line
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.key_row import Offer, key_row
@@ -25,13 +21,12 @@ from consensus_lab.tui.board.sheet import STAGE, Canvas, Sheet, SheetScreen
 from consensus_lab.tui.course.layout import WordRoom, heading, picture_page
 from consensus_lab.tui.course.prose import paragraph, verbatim
 from consensus_lab.tui.keys import Groups, Key
-from consensus_lab.tui.live import HURRY, MOST_BEHIND, LiveApp, LiveBoard
+from consensus_lab.tui.live.board import HURRY, MOST_BEHIND, LiveBoard
+from consensus_lab.tui.live.run import LiveRun
 from consensus_lab.zookeeper.teaching.own_server.blame import summary_of, with_suspects
 from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_RULES, REPEATED, RULES, ServerPart
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule, unit_with
-from consensus_lab.zookeeper.teaching.recordings.feed import Window
 from consensus_lab.zookeeper.teaching.recordings.following import lost
-from consensus_lab.zookeeper.teaching.recordings.live_screen import recent_requests
 from consensus_lab.zookeeper.teaching.visit.audience import Page
 from consensus_lab.zookeeper.teaching.visit.lock_contest import LOOK_EVERY, Contest
 from consensus_lab.zookeeper.teaching.visit.lock_picture import lock_picture
@@ -40,6 +35,7 @@ from consensus_lab.zookeeper.teaching.visit.parts_page import ROOMY_HEIGHT, SEAT
 from consensus_lab.zookeeper.teaching.visit.playback import Playback
 from consensus_lab.zookeeper.teaching.visit.script import Visit
 from consensus_lab.zookeeper.teaching.visit.servers import Servers
+from consensus_lab.zookeeper.teaching.visit.state import VisitState
 
 VISITED = "zookeeper_visited"
 """The setting that says whether the learner has ever finished the visit."""
@@ -56,75 +52,14 @@ LOCK_WORD_ROWS = 7
 """The picture of the lock is lower than the board, and leaves so many rows."""
 
 
-class VisitApp(LiveApp):
-    """The live board of a learner's own servers. `executor` has one thread, and is shut down after the app.
-
-    With a `contest`, the visit is about the learner's lock, and the app ends with it.
-    """
-
-    CSS_PATH = str(Path(tui.__file__).with_name("stepping.tcss"))  # Textual would look for it beside this module.
-
-    def __init__(
-        self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences, contest: Contest | None = None
-    ) -> None:
-        title = tr("Your ZooKeeper at {address}", address=servers.client_address(1))
-        window = Window(servers.feed, title)
-        requests = recent_requests(servers.ensemble.folder)
-        warnings = servers.feed.followed.warnings
-        super().__init__(window, requests, servers.show, warnings, view="board", preferences=preferences)
-        self.servers = servers
-        self.executor = executor
-        self.contest = contest
-        self.chosen_lesson = ""  # the lesson for which the learner has left
-        self.chosen_exercise = ""  # the exercise in it, if any
-        self.has_visited = False  # whether a visit has ended, in whatever way
-        self.setback = ""  # why the last visit has ended early, if it has
-
-    def make_board(self) -> OwnBoard:
-        return OwnBoard()
-
-    def on_mount(self) -> None:
-        # Textual calls the base classes' `on_mount` after this one, and the board must be pushed first.
-        self.call_next(self.push_screen, self._first_screen())
-
-    def _first_screen(self) -> GuideScreen:
-        return LockScreen(self.contest) if self.contest else PartsScreen(calls=None)
-
-    def look(self) -> None:
-        if not any(isinstance(screen, GuideScreen) for screen in self.screen_stack):
-            super().look()
-
-    def show_parts(self) -> None:
-        """Show the parts of the server, with the calls so far."""
-        calls = self.servers.ensemble.rule_calls()
-        screen = PartsScreen(calls)
-        if isinstance(self.screen, GuideScreen):
-            self.switch_screen(screen)
-        else:
-            self.push_screen(screen)
-
-    def action_prompt(self) -> None:
-        """Leave the guide for the live board, at the present and with an empty prompt."""
-        if self.contest or not (isinstance(self.screen, GuideScreen) and isinstance(self.board, OwnBoard)):
-            return
-        self.pop_screen()
-        said = self.servers.show.said
-        while not said.empty():  # These are the ensemble's replies to the faults of the visit.
-            said.get()
-        self.change_to(Window(self.servers.feed, self.live.title))
-        if not self.printed:
-            self.printed.append(tr("The picture lags behind the servers. Your first command also opens a session."))
-            if self.servers.ensemble.is_temporary:
-                self.printed.append(tr("The servers' data is temporary, and is deleted when you leave."))
-        self.board.is_typing = True
-        self.board.plays = True
-
-
 class OwnBoard(LiveBoard):
     """The live board, with a key that leads back to the parts of the server."""
 
     BINDINGS: ClassVar[list[BindingType]] = [("y", "parts")]
-    app: VisitApp
+
+    def __init__(self, live: LiveRun, state: VisitState) -> None:
+        super().__init__(live)
+        self.state = state
 
     def _footer_keys(self) -> list[Listed]:
         keys = super()._footer_keys()
@@ -142,7 +77,7 @@ class OwnBoard(LiveBoard):
         return {tr("Your ZooKeeper"): (way_back,), **super().key_groups()}
 
     def action_parts(self) -> None:
-        self.app.show_parts()
+        self.app.push_screen(PartsScreen(self.state, self.state.servers.ensemble.rule_calls()))
 
 
 class GuideScreen(SheetScreen):
@@ -157,7 +92,10 @@ class GuideScreen(SheetScreen):
         Binding("up", "scroll(-1)"),
         Binding("down", "scroll(1)"),
     ]
-    app: VisitApp
+
+    def __init__(self, state: VisitState) -> None:
+        super().__init__()
+        self.state = state
 
     def largest_stage(self) -> tuple[int, int]:
         return STAGE
@@ -180,8 +118,8 @@ class ChoosingScreen(GuideScreen):
         Binding("escape", "back"),
     ]
 
-    def __init__(self, own: OwnRules, parts: Sequence[ServerPart]) -> None:
-        super().__init__()
+    def __init__(self, state: VisitState, own: OwnRules, parts: Sequence[ServerPart]) -> None:
+        super().__init__(state)
         self.own = own
         self.parts = parts
         self.chosen: ServerPart | None = None
@@ -217,12 +155,12 @@ class ChoosingScreen(GuideScreen):
         index = 0 if self.chosen is None else self.parts.index(self.chosen) + by
         self.chosen = self.parts[index % len(self.parts)]
 
-    def action_back(self) -> None:
+    async def action_back(self) -> None:
         self.chosen = None
 
     def action_lesson(self, name: str, exercise: str) -> None:
-        self.app.chosen_lesson = name
-        self.app.chosen_exercise = exercise
+        self.state.chosen_lesson = name
+        self.state.chosen_exercise = exercise
         self.app.exit()
 
 
@@ -231,10 +169,10 @@ class PartsScreen(ChoosingScreen):
 
     BINDINGS: ClassVar[list[BindingType]] = [Binding("v", "visit"), Binding("pagedown,right_square_bracket", "click")]
 
-    def __init__(self, calls: Calls) -> None:
-        super().__init__(self.app.servers.own, SEATED_PARTS)
+    def __init__(self, state: VisitState, calls: Calls) -> None:
+        super().__init__(state, state.servers.own, SEATED_PARTS)
         self.calls = calls
-        self._trouble, self._suspects = ("", []) if calls is None else trouble_of(self.app.servers, self.app.setback)
+        self._trouble, self._suspects = ("", []) if calls is None else trouble_of(state.servers, state.setback)
 
     def sheet(self, width: int, height: int) -> Sheet:
         main = self._button()
@@ -251,7 +189,7 @@ class PartsScreen(ChoosingScreen):
         return page.above(keys, height)
 
     def _way_on(self) -> Offer:
-        if self.app.has_visited:
+        if self.state.has_visited:
             return super()._way_on()
         if self.calls is None and not self._has_seen_visit():
             return tr("Enter: visit your servers"), "visit"
@@ -260,20 +198,21 @@ class PartsScreen(ChoosingScreen):
     def _has_seen_visit(self) -> bool:
         """Whether the learner has finished a visit, and has not written more rules since."""
         preferences = self.app.preferences
-        return preferences.get(VISITED) is True and preferences.get(VISITED_RULES) == len(self.app.servers.own.written)
+        rule_count = len(self.state.servers.own.written)
+        return preferences.get(VISITED) is True and preferences.get(VISITED_RULES) == rule_count
 
     def action_click(self) -> None:
         """A clicker starts the visit even if the teacher has rehearsed it, and it never stops the servers."""
-        if not self.app.has_visited:
+        if not self.state.has_visited:
             self.action_visit()
 
-    def action_back(self) -> None:
+    async def action_back(self) -> None:
         if self.chosen is None:
-            self.app.action_prompt()
+            await self.app.run_action("prompt")
         self.chosen = None
 
     def action_visit(self) -> None:
-        self.app.switch_screen(VisitScreen())
+        self.app.switch_screen(VisitScreen(self.state))
 
 
 def trouble_of(servers: Servers, setback: str, blamed: Sequence[WrittenRule] = ()) -> tuple[str, list[WrittenRule]]:
@@ -311,9 +250,9 @@ class VisitScreen(GuideScreen):
         Binding("escape", "app.prompt"),
     ]
 
-    def __init__(self) -> None:
-        super().__init__()
-        self.playback = Playback(self.app.servers)
+    def __init__(self, state: VisitState) -> None:
+        super().__init__(state)
+        self.playback = Playback(state.servers)
         self.contest: Contest | None = None  # while its picture is in sight, instead of the board
         self.page: Page | None = None  # None while the servers work, and until the picture has caught up with them
         self._next_page: Page | None = None
@@ -338,15 +277,15 @@ class VisitScreen(GuideScreen):
         self.run_worker(self._visit())  # Textual cancels it when this screen goes.
 
     async def _visit(self) -> None:
-        visit = Visit(self.app.servers, self, self.app.executor)
+        visit = Visit(self.state.servers, self, self.state.executor)
         await visit.run()
-        self.app.has_visited = True
-        self.app.setback = visit.setback
-        if not (visit.setback or self.app.servers.mishaps):
+        self.state.has_visited = True
+        self.state.setback = visit.setback
+        if not (visit.setback or self.state.servers.mishaps):
             self.app.preferences.remember(VISITED, True)
-            self.app.preferences.remember(VISITED_RULES, len(self.app.servers.own.written))
+            self.app.preferences.remember(VISITED_RULES, len(self.state.servers.own.written))
         if self._is_in_sight():
-            self.app.show_parts()
+            self.app.switch_screen(PartsScreen(self.state, self._rule_calls()))
 
     def _is_in_sight(self) -> bool:
         """End a blank screen. The learner may also just have left for the prompt."""
@@ -385,13 +324,13 @@ class VisitScreen(GuideScreen):
 
     def _count_calls(self) -> None:
         self._new_calls = Counter()
-        if self.playback.servers is self.app.servers:
+        if self.playback.servers is self.state.servers:
             calls = self._rule_calls()
             self._new_calls = calls - self._calls
             self._calls = calls
 
     def _rule_calls(self) -> Counter[str]:
-        return self.app.servers.ensemble.rule_calls()
+        return self.state.servers.ensemble.rule_calls()
 
     # -- playing and drawing -------------------------------------------------------------------------------------------
 
@@ -470,7 +409,7 @@ class VisitScreen(GuideScreen):
     def _present_page(self, keys: Sheet, width: int, height: int) -> Sheet:
         if self.contest is not None:
             return self._sheet_of_lock(self.contest, keys, width, height)
-        if self.playback.servers is self.app.servers:
+        if self.playback.servers is self.state.servers:
             head = heading(self._experiment, tr("Your ZooKeeper, on real servers"), width)
         else:
             head = heading(self._experiment, tr("Spare servers, broken on purpose"), width, "amber")
@@ -552,8 +491,8 @@ class LockScreen(VisitScreen):
     BINDINGS: ClassVar[list[BindingType]] = [Binding("r", "again")]
     contest: Contest
 
-    def __init__(self, contest: Contest) -> None:
-        super().__init__()
+    def __init__(self, state: VisitState, contest: Contest) -> None:
+        super().__init__(state)
         self.contest = contest
 
     async def _visit(self) -> None:
@@ -561,8 +500,8 @@ class LockScreen(VisitScreen):
         visit = LockVisit(self.contest, self)
         await visit.run()
         if visit.suspect is not None:
-            self.app.chosen_lesson = visit.suspect.lesson
-            self.app.chosen_exercise = visit.suspect.exercise
+            self.state.chosen_lesson = visit.suspect.lesson
+            self.state.chosen_exercise = visit.suspect.exercise
         self.app.exit()
 
     def action_again(self) -> None:

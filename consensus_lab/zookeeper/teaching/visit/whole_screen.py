@@ -2,45 +2,33 @@
 
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from consensus_lab.course.steps.path import next_project
-from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.course.work.folders import Folders
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.key_row import Offer, key_row
 from consensus_lab.tui.board.sheet import Sheet
 from consensus_lab.zookeeper.teaching.own_server.written import WrittenRule
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
-from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, GuideScreen, VisitApp, VisitScreen, trouble_of
+from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, VisitScreen, trouble_of
+from consensus_lab.zookeeper.teaching.visit.state import VisitState
 from consensus_lab.zookeeper.teaching.visit.whole_page import WholeRun, whole_page
 from consensus_lab.zookeeper.teaching.visit.whole_script import Handover, TreeExperiments
-
-
-class WholeApp(VisitApp):
-    """`keep_command` runs the same servers without a screen."""
-
-    contest: Contest
-
-    def __init__(
-        self, contest: Contest, executor: ThreadPoolExecutor, preferences: Preferences, keep_command: str
-    ) -> None:
-        super().__init__(contest.servers, executor, preferences, contest)
-        self.keep_command = keep_command
-
-    def _first_screen(self) -> GuideScreen:
-        return WholeVisitScreen()
 
 
 class WholeVisitScreen(VisitScreen):
     """It shows the servers' board first, and the picture of the lock afterwards."""
 
-    app: WholeApp
+    def __init__(self, state: VisitState, contest: Contest, keep_command: str) -> None:
+        super().__init__(state)
+        self._coming_contest = contest  # It becomes `contest` when its picture comes into sight.
+        self._keep_command = keep_command
 
     async def _visit(self) -> None:
-        servers, contest = self.app.servers, self.app.contest
-        tree = TreeExperiments(servers, self, self.app.executor)
+        servers = self.state.servers
+        contest = self._coming_contest
+        tree = TreeExperiments(servers, self, self.state.executor)
         handover = Handover(contest, self)
         await tree.run()
         if tree.is_complete:
@@ -52,12 +40,12 @@ class WholeVisitScreen(VisitScreen):
             written=servers.own.written | contest.own.written,
             broken=[*servers.own.broken, *contest.own.broken],
         )
-        run = WholeRun(own, self._rule_calls(), handover.events, trouble, self.app.keep_command)
+        run = WholeRun(own, self._rule_calls(), handover.events, trouble, self._keep_command)
         if self._is_in_sight():
-            self.app.switch_screen(LastScreen(run, suspects))
+            self.app.switch_screen(LastScreen(self.state, run, suspects))
 
     def _rule_calls(self) -> Counter[str]:
-        return super()._rule_calls() + self.app.contest.rule_calls()
+        return super()._rule_calls() + self._coming_contest.rule_calls()
 
     def _credited(self) -> list[tuple[str, int]]:
         """Some rules run for every request. The rare ones say more about an experiment, so they come first."""
@@ -70,8 +58,8 @@ class WholeVisitScreen(VisitScreen):
 class LastScreen(ChoosingScreen):
     """The course's last page. Its counts are those at the end of the experiments."""
 
-    def __init__(self, run: WholeRun, suspects: Sequence[WrittenRule]) -> None:
-        super().__init__(run.own, run.parts)
+    def __init__(self, state: VisitState, run: WholeRun, suspects: Sequence[WrittenRule]) -> None:
+        super().__init__(state, run.own, run.parts)
         self.run = run
         # A project comes only after the rules have passed their tests.
         self._suspects = [*suspects, *run.rules_with("failed")]

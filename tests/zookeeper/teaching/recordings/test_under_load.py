@@ -20,7 +20,7 @@ from consensus_lab.net import right_of_way
 from consensus_lab.sim import Crash, Resume
 from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import page
-from consensus_lab.tui.live import LiveBoard
+from consensus_lab.tui.live.board import LiveBoard
 from consensus_lab.tui.saving import save
 from consensus_lab.zookeeper.teaching.recordings import feed as feed_module
 from consensus_lab.zookeeper.teaching.recordings import merging, znodes
@@ -315,8 +315,8 @@ async def test_the_board_is_drawn_only_once_when_the_window_moves(servers, feed:
     draw = Mock()
     monkeypatch.setattr(LiveBoard, "draw", draw)
     async with watching(Window(feed, "Busy")) as (app, _):
-        first_window = app.live
-        while app.live is first_window:
+        first_window = app.live.session
+        while app.live.session is first_window:
             servers.write(20)
             catch_up(feed)
             draw.reset_mock()

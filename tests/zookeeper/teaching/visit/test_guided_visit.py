@@ -52,7 +52,7 @@ async def until_leader_is_dead(visitor: Visitor, tree_pages: tuple[str, ...] = (
     for words in tree_pages:
         await visitor.enter(words, tone="ink" if tree_pages is SOUND_TREE else "")
     await visitor.enter(f"n{leader}'s process is gone", "✗ down")
-    assert not visitor.app.servers.ensemble.servers[int(leader)].runs
+    assert not visitor.app.state.servers.ensemble.servers[int(leader)].runs
     await visitor.enter("get /pizza → 'hot'", tone="green")
     return f"n{leader}"
 
@@ -66,7 +66,7 @@ async def write_survives_its_leader(
 
 
 async def picture_waits_for_a_slow_reader(visitor: Visitor) -> None:
-    feed = visitor.app.servers.feed
+    feed = visitor.app.state.servers.feed
     text = visitor.text
 
     def epochs() -> set[int]:
@@ -123,9 +123,9 @@ async def test_a_sound_rule_prevents_the_loss_that_the_faulty_one_causes(rules: 
         await prompt_leads_back(visitor)
         await visitor.pilot.press("5")
         assert ("truncate ×1" in visitor.text) == bool(own.written)  # The old leader has dropped /soup.
-        assert (visitor.app.warnings, visitor.app.preferences.get(VISITED)) == ([], True)
+        assert (visitor.app.live.warnings, visitor.app.preferences.get(VISITED)) == ([], True)
         await visitor.pilot.press("3", "enter")
-    assert visitor.app.chosen_lesson == "08_watches"
+    assert visitor.app.state.chosen_lesson == "08_watches"
 
 
 def test_the_picture_in_the_manual_has_the_words_of_the_visit() -> None:
@@ -210,7 +210,7 @@ async def needs_every_server(visitor: Visitor) -> None:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(show, "Shell", Impatient)
         await visitor.pilot.press("escape")
-        visitor.app.enter("create /after 1")
+        visitor.app.board.enter("create /after 1")
         await visitor.until(lambda: "have not passed their tests: may_commit." in visitor.text)
     assert "TLS" not in visitor.text
 
@@ -225,7 +225,7 @@ async def gets_no_thanks(visitor: Visitor) -> None:
 
 
 async def never_acknowledges(visitor: Visitor) -> None:
-    with_verdicts(visitor.app.servers.own, log_proposal="failed", truncate="failed")
+    with_verdicts(visitor.app.state.servers.own, log_proposal="failed", truncate="failed")
     await visitor.enter("have elected")
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(servers, "PATIENCE", 5)
@@ -259,7 +259,7 @@ async def test_a_typo_breaks_off_the_visit_and_enter_leads_to_its_repair(tmp_pat
         await visitor.enter("'CommittingLeader' object has no attribute")
         await visitor.enter("The visit broke off", "Enter: repair rule may_commit", "esc commands", "q leave")
         await visitor.pilot.press("enter")
-    assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("06_zab", "CommittingLeader")
+    assert (visitor.app.state.chosen_lesson, visitor.app.state.chosen_exercise) == ("06_zab", "CommittingLeader")
 
 
 @pytest.mark.soak_only(ci_runs="test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs")
@@ -300,11 +300,11 @@ async def test_a_learner_leaves_the_script_and_is_told_of_a_tree_that_differs(tm
     (tmp_path / "mine.py").write_text(FORGETFUL_TREE, encoding="utf-8")
     async with visiting(rules_in([tmp_path / "mine.py"])) as visitor:
         await visitor.pilot.press("enter", "escape")
-        await visitor.until(lambda: visitor.app.servers.ensemble.leader)
+        await visitor.until(lambda: visitor.app.state.servers.ensemble.leader)
         for line in ("connect leader", "create -e /mine", "close"):
-            visitor.app.enter(line)
+            visitor.app.board.enter(line)
         await visitor.sees("real tree differed from this picture at /mine")
-        visitor.app.show_parts()
+        visitor.app.board.action_parts()
         await visitor.sees("What ran in your ZooKeeper")
         await visitor.sees("real tree differed from this picture at /mine")
 

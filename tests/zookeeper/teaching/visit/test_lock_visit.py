@@ -34,7 +34,7 @@ def patient_visit(monkeypatch: pytest.MonkeyPatch) -> None:
 async def test_the_learners_lock_survives_four_faults_on_the_learners_servers(tmp_path: Path) -> None:
     own = solutions(tmp_path, "07_znodes", "08_watches", "09_sessions", "12_locks")
     async with visiting(own, lock=lock_in([tmp_path])) as visitor:
-        ensemble = visitor.app.servers.ensemble
+        ensemble = visitor.app.state.servers.ensemble
         # The step on waiting in line already begins with the solution's `wait_until_gone`.
         assert "stand_in_line, before, takes." in visitor.text
         leader = re.search(r"★ leader n(\d)", visitor.text)[1]
@@ -107,7 +107,10 @@ async def test_a_wrong_rule_shows_its_harm_and_enter_opens_it(kind: str, tmp_pat
             assert "have survived" not in await visitor.enter() or kind == "herding"  # That only wastes time.
         assert harm in visitor.text
         await leave(visitor)
-    assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", lock.written[rule].exercise)
+    assert (visitor.app.state.chosen_lesson, visitor.app.state.chosen_exercise) == (
+        "12_locks",
+        lock.written[rule].exercise,
+    )
 
 
 @pytest.mark.soak_only(ci_runs="test_a_wrong_rule_shows_its_harm_and_enter_opens_it")

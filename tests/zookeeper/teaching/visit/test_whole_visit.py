@@ -81,7 +81,7 @@ async def test_the_learners_lock_changes_hands_on_the_learners_servers(tmp_path:
 
         await visitor.pilot.press("enter")
         await visitor.until(lambda: visitor.app.return_code == 0)
-    assert visitor.app.chosen_lesson == "21_log"
+    assert visitor.app.state.chosen_lesson == "21_log"
 
 
 @pytest.mark.soak_only(ci_runs="test_the_learners_lock_changes_hands_on_the_learners_servers")
@@ -95,7 +95,7 @@ async def test_a_wrong_lock_gets_no_celebration_and_enter_opens_its_rule(tmp_pat
         assert COMMAND not in visitor.text
         await visitor.pilot.press("enter")
         await visitor.until(lambda: visitor.app.return_code == 0)
-    assert (visitor.app.chosen_lesson, visitor.app.chosen_exercise) == ("12_locks", "ExclusiveLock")
+    assert (visitor.app.state.chosen_lesson, visitor.app.state.chosen_exercise) == ("12_locks", "ExclusiveLock")
 
 
 # -- the last page -----------------------------------------------------------------------------------------------------

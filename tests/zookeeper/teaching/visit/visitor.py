@@ -14,10 +14,10 @@ from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.zookeeper.teaching.own_server.lock_words import CLIENTS
 from consensus_lab.zookeeper.teaching.own_server.own_lock import OwnLock
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, Verdict, rules_in
+from consensus_lab.zookeeper.teaching.visit.app import VisitApp, WholeApp
 from consensus_lab.zookeeper.teaching.visit.lock_contest import Contest
-from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, PartsScreen, VisitApp
+from consensus_lab.zookeeper.teaching.visit.screen import ChoosingScreen, PartsScreen
 from consensus_lab.zookeeper.teaching.visit.servers import temporary_servers
-from consensus_lab.zookeeper.teaching.visit.whole_screen import WholeApp
 from consensus_lab.zookeeper.teaching.visit.whole_script import CONTENDERS
 from tests.conftest import REPO
 from tests.patience import PATIENCE
@@ -75,7 +75,7 @@ class Visitor:
 
     async def lose_sessions(self, *spared: int) -> None:
         """Do to the screen's own clients what a long Ctrl-Z does."""
-        control = self.app.servers.ensemble.control
+        control = self.app.state.servers.ensemble.control
         for session in await asyncio.to_thread(control.sessions):
             if session.id not in spared:
                 await asyncio.to_thread(control.expire_session, session.id)

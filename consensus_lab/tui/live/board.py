@@ -1,45 +1,28 @@
-"""The screen on a running ensemble. `play --attach` only watches it, and `zk show` adds a prompt and real faults.
+"""The board for a run of real servers, with the prompt and the menus of real faults.
 
 Real servers finish a write in a millisecond, but the board plays its rounds one by one, so it lags behind them. The
 line that begins with "now" does not lag: it shows what the servers report about themselves at this moment. The menus
 of real faults are based on those reports, too.
 """
 
-import asyncio
-import signal
-from collections import deque
 from collections.abc import Sequence
 from functools import partial
-from queue import SimpleQueue
-from typing import Any, NamedTuple, Protocol
-
-from rich.text import Text
-from textual import events
-from textual.binding import Binding
+from typing import NamedTuple
 
 from consensus_lab.board.terminal import Span
 from consensus_lab.board.text import shortened, width_of, wrapped
 from consensus_lab.language.escaping import escaped
 from consensus_lab.language.sentences import tr, translated
-from consensus_lab.presentation.journey import Journeys
 from consensus_lab.scenarios.free.typed import LONGEST
 from consensus_lab.sim import Partition
-from consensus_lab.tui.app import SteppingApp
-from consensus_lab.tui.board.garbage import Collector
 from consensus_lab.tui.board.menus import Menu, Offer, SplitMenu
-from consensus_lab.tui.board.model import BoardModel
 from consensus_lab.tui.board.page import TALL, Listed, diagram_key, key_line, notices_of, page
 from consensus_lab.tui.board.screen import BoardScreen
 from consensus_lab.tui.board.sheet import Sheet
-from consensus_lab.tui.board.what_if import Line
-from consensus_lab.tui.keys import LIVE_GROUPS, SHOW_GROUPS, Groups, bindings, palette_binding
+from consensus_lab.tui.keys import LIVE_GROUPS, SHOW_GROUPS, Groups
+from consensus_lab.tui.live.run import LiveRun, Servers
 from consensus_lab.tui.request.screen import RequestScreen
-from consensus_lab.tui.screens.dialog import TextDialog, close_overlays
-from consensus_lab.tui.session import LiveSession, Session
-from consensus_lab.tui.step_view.screen import SteppingScreen
 
-NEWS_EVERY = 0.25
-"""The seconds between two checks for new output and new steps of the servers."""
 HURRY = 8
 """The board plays at double speed if this many rounds are waiting, at triple speed for twice as many, and so on.
 
@@ -47,204 +30,7 @@ For comparison, a write takes about five rounds, and an election ten.
 """
 MOST_BEHIND = 40
 """If more rounds than this wait, as under load, the board skips to the last few."""
-EXAMPLES = ("create /pizza hot", "set /pizza cold", "get -w /pizza", "kill leader", "help")
-"""The lines with which the prompt's history begins."""
 EXAMPLES_IN_HINT = ("create /pizza hot", "kill leader", "help")
-
-
-class Servers(Protocol):
-    """Real servers that take typed lines."""
-
-    said: SimpleQueue[str]  # what they have printed, and the screen has not shown yet
-    waiting: str  # a line that has no answer yet; empty if there is none
-
-    @property
-    def failure(self) -> str:
-        """Why one of them has stopped by itself. Empty if none has."""
-
-    def enter(self, line: str) -> None:
-        """Send them a request or a fault."""
-
-    def roles(self, letter: str) -> str:
-        """Describe the current role of each server. On the board, the servers' names begin with `letter`."""
-
-    def states(self) -> list[tuple[bool, bool]]:
-        """For each server, whether it runs and whether it is paused."""
-
-    def is_split(self) -> bool:
-        """Whether the network between them is partitioned."""
-
-
-class LiveApp(SteppingApp, inherit_bindings=False):
-    """The app for a session that follows real servers."""
-
-    BINDINGS = [palette_binding(), Binding("ctrl+c", "help_quit", show=False, priority=True)]
-
-    def __init__(
-        self,
-        session: LiveSession,
-        journeys: Journeys | None = None,
-        real: Servers | None = None,
-        warnings: Sequence[str] = (),
-        **options: Any,
-    ) -> None:
-        """`journeys` are the client requests that the servers have recorded.
-
-        If `real` is given, the keys control these servers, and the screen opens at round 0. `warnings` stay below the
-        picture in every round. The caller may append to that list later.
-        """
-        super().__init__(session, **options)
-        self.live = session
-        self.journeys = journeys
-        self.real = real
-        self.warnings = warnings
-        # `Line` only edits the text and keeps its history. `LiveBoard.takes_text` sends it, so `read` does nothing.
-        self.prompt = Line(title="", entries=[], read=lambda text, _: None, examples=EXAMPLES)
-        self.printed: deque[str] = deque(maxlen=4)  # the last lines above the prompt
-        if real is not None:
-            session.goto(0)
-
-    def make_board(self) -> BoardScreen:
-        return LiveBoard()
-
-    def make_step_view(self) -> SteppingScreen:
-        return LiveStepView()
-
-    def on_mount(self) -> None:
-        self.set_interval(NEWS_EVERY, self.look)
-        if self.is_headless:
-            return
-        self.call_after_refresh(self._start_collecting_garbage)
-        if self.real is None:
-            return
-        loop = asyncio.get_running_loop()
-
-        def end_in_order(*_: object) -> None:
-            if not loop.is_closed():
-                loop.call_soon_threadsafe(self.exit)
-
-        # By default SIGTERM ends the process at once, and then our caller could not stop the servers.
-        signal.signal(signal.SIGTERM, end_in_order)
-
-    def _start_collecting_garbage(self) -> None:
-        collector = Collector()
-        collector.take_over()
-        self.set_interval(NEWS_EVERY, collector.collect)
-
-    async def on_event(self, event: events.Event) -> None:
-        if isinstance(event, events.Key | events.Paste | events.MouseDown):
-            self._claim_right_of_way()
-        await super().on_event(event)
-
-    def _claim_right_of_way(self) -> None:
-        """Stop the threads that read the recordings until the next picture is on the screen."""
-        self.live.hold_readers()
-        self.call_after_refresh(self.live.release_readers)
-
-    def change_to(self, session: Session) -> None:
-        """Show another session. The list of branches always leads back to the ensemble."""
-        if isinstance(session, LiveSession):  # It may be an earlier part of the run, with the viewer's branches.
-            self.live = session
-        super().change_to(session)
-        if session is not self.live and self.live not in self.earlier_sessions:
-            self.earlier_sessions.append(self.live)
-
-    def _show_and_keep_loading(self) -> None:
-        """A live session has no script to load. A worker would keep it in memory until a full garbage collection."""
-        if isinstance(self.session, LiveSession):
-            self.session.load()
-            self.show()
-        else:
-            super()._show_and_keep_loading()
-
-    def look(self) -> None:
-        """Fetch the servers' new output and steps. A key that comes meanwhile must wait, so this draws only once."""
-        self._claim_right_of_way()
-        while self.real is not None and not self.real.said.empty():  # `said` is the queue of their output.
-            answer = escaped(self.real.said.get())
-            self._show_answer(answer.splitlines())
-        has_new_window = self._move_window()
-        if not has_new_window:
-            self._show_new_steps()
-
-    def _show_new_steps(self) -> None:
-        """The step view jumps to the newest step, whereas the board animates the steps."""
-        old_sign = self.live.sign
-        has_new_steps = self.live.grow(jumps=self.board is None)  # There is no board in the step view.
-        if isinstance(self.board, LiveBoard):
-            self.board.play(NEWS_EVERY)
-        elif has_new_steps or self.live.lag or self.live.sign != old_sign:  # A run may end without a new step.
-            self.show()
-
-    def _move_window(self) -> bool:
-        """If the session is full, change to one with the latest steps, unless that would disturb the viewer.
-
-        Return whether the session has changed.
-        """
-        session = self.live
-        board = self.board
-        if self.session is not session or session.branch is not session.branches[0]:
-            return False
-        if isinstance(board, LiveBoard):
-            follows_servers = board.plays and board.is_active and board.menu is None
-        else:
-            follows_servers = session.cursor == len(session.steps) and self.screen is self.stepping
-        successor = session.successor() if follows_servers else None
-        if successor is None:
-            return False
-        successor_model = BoardModel(successor)
-        successor_model.board = self.rounds.board
-        successor_model.details = self.rounds.details
-        if board is not None:
-            notice = successor.notice
-            successor_model.show(successor_model.at)  # The cursor may have landed in the middle of a round.
-            successor.notice = notice
-        self._rounds = successor_model
-        self.change_to(successor)
-        return True
-
-    def _show_answer(self, lines: list[str]) -> None:
-        """Show an answer above the prompt. A long one opens in a box, and leaves only its first line there."""
-        width = self.size.width - 2
-        needed_rows = sum(len(rows_of(line, width)) for line in lines)
-        if needed_rows <= printed_rows(self.size.height):
-            self.printed.extend(lines)
-            return
-        if self.screen is self.board:
-            box = Printed(tr("the answer"), Text("\n".join(lines)), hint=tr("↑↓ scrolls · esc closes"))
-            self.push_screen(box)
-        first_row = rows_of(lines[0], width - len(" …"))[0]
-        self.printed.append(f"{first_row} …")
-
-    def enter(self, line: str) -> None:
-        """Send a request or a fault to the real servers, and let the board play what follows."""
-        assert self.real is not None
-        if line.split()[0] in ("quit", "exit"):
-            self.call_next(self.action_quit)
-            return
-        self.printed.append(f"› {line}")
-        self.real.enter(line)
-        if isinstance(self.board, LiveBoard):
-            self.board.plays = True
-
-    def takes_text(self, event: events.Key | events.Paste) -> bool:
-        """Offer a key to the prompt, and return whether it was used.
-
-        If a box with a long answer covers the prompt, typing closes that box first, so that no typed character is lost.
-        """
-        board = self.board
-        if isinstance(self.screen, Printed) and isinstance(board, LiveBoard) and board.is_typing:
-            sends_line = isinstance(event, events.Key) and event.key == "enter" and self.prompt.typed
-            if isinstance(event, events.Paste) or event.is_printable or sends_line:
-                close_overlays(self)
-        return super().takes_text(event)
-
-    def action_help_quit(self) -> None:
-        """Handle Ctrl-C. Where the keys control real servers, it ends the program, as in a shell."""
-        if self.real is None:
-            super().action_help_quit()
-        else:
-            self.exit()
 
 
 def _headline(violation: str) -> str:
@@ -264,24 +50,12 @@ def rows_of(line: str, width: int) -> Sequence[str]:
     return wrapped(line, width) or [""]
 
 
-class Printed(TextDialog):
-    """A box with an answer that is too long for the lines above the prompt."""
-
-    BINDINGS = [("enter", "dismiss(None)")]
-
-
 class RealFaults(NamedTuple):
     """The menu entries for one real server. One that is down can only be restarted."""
 
     crash_or_restart: Offer
     pause_or_resume: Offer | None = None
     cut_off: Offer | None = None
-
-
-class LiveStepView(SteppingScreen):
-    """The step view for a run of real servers. It has all the usual keys, but its footer lists two fewer."""
-
-    BINDINGS = bindings(unlisted=("take", "model('crash')"))
 
 
 class LiveBoard(BoardScreen):
@@ -291,12 +65,12 @@ class LiveBoard(BoardScreen):
     """
 
     BINDINGS = [("f", "requests")]
-    app: LiveApp
 
-    def __init__(self) -> None:
+    def __init__(self, live: LiveRun) -> None:
         super().__init__()
-        session = self.app.live
-        self.is_typing = self.app.real is not None and session.cursor == 0  # whether keys go to the prompt
+        self.live = live
+        session = self.live.session
+        self.is_typing = self.live.real is not None and session.cursor == 0  # whether keys go to the prompt
         # It plays from the start for a viewer who controls the servers, and otherwise only from the newest step.
         self.plays = self.is_typing or session.cursor == len(session.steps)  # whether it moves on by itself
         self._seconds_on_this_round = 0.0  # the seconds for which the current round has been in sight
@@ -304,12 +78,12 @@ class LiveBoard(BoardScreen):
     @property
     def is_live(self) -> bool:
         """Whether it shows the run of the real servers, and not a simulated branch or another story."""
-        return self.model.session is self.app.live and self.model.in_the_story
+        return self.model.session is self.live.session and self.model.in_the_story
 
     @property
     def real(self) -> Servers | None:
         """The servers that the keys control at this moment, if any."""
-        return self.app.real if self.is_live else None
+        return self.live.real if self.is_live else None
 
     @property
     def behind(self) -> int:
@@ -380,12 +154,12 @@ class LiveBoard(BoardScreen):
     def _backlog(self) -> str:
         """How far the round in sight is behind the servers: in seconds under load, and otherwise in rounds."""
         deck = self.model.deck
-        live = self.app.live
+        session = self.live.session
         waiting_rounds = range(self.model.at + 1, deck.last + 1)
-        if live.lag or any(map(deck.is_burst, waiting_rounds)):
+        if session.lag or any(map(deck.is_burst, waiting_rounds)):
             # The picture was true until the servers took the first step that it lacks.
             next_step = deck.steps[deck.rounds[waiting_rounds[0]].numbers[0]]
-            seconds = max(round(live.seconds_since(next_step)), live.lag, 1)
+            seconds = max(round(session.seconds_since(next_step)), session.lag, 1)
             return tr("▶ {seconds} s ago", seconds=seconds)  # No more fits beside three addresses in 80 columns.
         return tr("▶ {count} to go", count=self.behind)
 
@@ -397,7 +171,7 @@ class LiveBoard(BoardScreen):
         """All that stands below the picture: notices, the first and the last warning, the prompt, and the keys."""
         sheet = notices_of(self.model, width)
         alarm = self.model.slide.scene.alarm  # The picture's banner need not be repeated.
-        warnings = [warning for warning in self.app.warnings if _headline(warning) != _headline(alarm)]
+        warnings = [warning for warning in self.live.warnings if _headline(warning) != _headline(alarm)]
         first_and_last = [*warnings[:1], *warnings[-1:]]
         for warning in dict.fromkeys(first_and_last):  # If they are the same, it is shown only once.
             sheet.say(warning, width, "red" if warning.startswith("✗") else "amber")
@@ -416,7 +190,7 @@ class LiveBoard(BoardScreen):
         # Blank lines stand in for missing ones, so that the picture above keeps its size.
         rows = printed_rows(height)
         spans = [Span(" ", "ink")] * rows
-        for line in self.app.printed:
+        for line in self.live.printed:
             is_request = line.startswith("›")
             if is_request:
                 spans.append(Span(shortened(line, width - 2), "grey"))
@@ -429,7 +203,7 @@ class LiveBoard(BoardScreen):
 
     def _prompt_spans(self, real: Servers, width: int) -> list[Span]:
         """The prompt. While it is empty, a hint stands beside it."""
-        typed = self.app.prompt.typed
+        typed = self.live.prompt.typed
         if real.waiting:
             hint = tr("waits for the answer to: {request}", request=real.waiting)
         else:
@@ -466,7 +240,7 @@ class LiveBoard(BoardScreen):
                 keys.append((0, tr("P split"), "menu('splits')"))
         else:
             keys.append((3, tr("w simulate from here"), "menu('what_if')"))
-        if self.app.journeys is not None:
+        if self.live.journeys is not None:
             keys.append((0, tr("f follow"), "requests"))
         keys.append((2, tr("a hold") if self.plays else tr("a play"), "run"))
         if len(self.model.deck.boards) > 1:
@@ -506,14 +280,14 @@ class LiveBoard(BoardScreen):
             return super().takes_text(key, text)
         if key == "ctrl+z":
             return False  # It suspends the program, as at a shell's prompt.
-        prompt = self.app.prompt
+        prompt = self.live.prompt
         if not prompt.typed and key in ("left", "right", "pageup", "pagedown", "home", "end", "tab", "ctrl+c"):
             return False  # There is nothing to edit, so these keys have their usual actions.
         line = prompt.typed.strip()
         if key == "escape":
             self.is_typing = False
         elif key == "enter" and len(prompt.typed) > LONGEST:  # the most characters in a typed line
-            self.app.printed.append(
+            self.live.printed.append(
                 tr("This prompt accepts up to {most} characters; `zk shell` accepts more.", most=LONGEST)
             )
         elif key == "enter" and line:
@@ -521,12 +295,22 @@ class LiveBoard(BoardScreen):
             # The examples are also the prompt's history, in which this line moves to the end.
             other_lines = [example for example in prompt.examples if example != line]
             prompt.examples = [*other_lines, line]
-            self.app.enter(line)
+            self.enter(line)
         elif key == "ctrl+c":
             prompt.press("ctrl+u", text)  # That clears the line.
         else:
             prompt.press(key, text)
         return True
+
+    def enter(self, line: str) -> None:
+        """Send a request or a fault to the real servers, and play what follows."""
+        assert self.live.real is not None
+        if line.split()[0] in ("quit", "exit"):
+            self.app.call_next(self.app.action_quit)
+            return
+        self.live.printed.append(f"› {line}")
+        self.live.real.enter(line)
+        self.plays = True
 
     # -- real faults ---------------------------------------------------------------------------------------------------
 
@@ -553,7 +337,7 @@ class LiveBoard(BoardScreen):
         assert self.real is not None
 
         def offer(label: str, command: str) -> Offer:
-            return Offer(label, partial(self.app.enter, command))
+            return Offer(label, partial(self.enter, command))
 
         faults = {}
         nodes = self.model.world.cast.addresses
@@ -574,13 +358,13 @@ class LiveBoard(BoardScreen):
         """Carry out a menu entry. While the keys control real servers, a partition is applied to those servers."""
         if self.real and isinstance(entry.choice, Partition):
             one_side = " ".join(sorted(entry.choice.sides[0]))
-            self.app.enter(f"partition {one_side}")
+            self.enter(f"partition {one_side}")
         else:
             super()._take(entry)
 
     def action_heal(self) -> None:
         if self.real:
-            self.app.enter("heal")
+            self.enter("heal")
         else:
             super().action_heal()
 
@@ -594,7 +378,7 @@ class LiveBoard(BoardScreen):
 
     def action_requests(self) -> None:
         """Open the screen that follows one client request through the servers."""
-        if self.app.journeys is None:
+        if self.live.journeys is None:
             self.app.say(tr("These servers do not record requests. Start them with `zk show`, or with --requests."))
         else:
-            self.app.push_screen(RequestScreen(self.app.journeys, is_outdated=True))
+            self.app.push_screen(RequestScreen(self.live.journeys, is_outdated=True))
