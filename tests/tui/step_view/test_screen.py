@@ -206,6 +206,14 @@ async def test_the_palette_turns_pages_and_closes_at_a_click_beside_it() -> None
 
 
 @on_screen
+async def test_the_scrollbar_is_in_its_place_when_the_diagram_opens_scrolled() -> None:
+    async with running(open_session("paxos/duel", step=25), SIZES["narrow"], view="board") as (app, pilot):
+        await typed(app, pilot, "e")
+        diagram = app.stepping.query_one(SpaceTimeView)
+        assert diagram.vertical_scrollbar.position == diagram.scroll_y == diagram.max_scroll_y > 0
+
+
+@on_screen
 async def test_a_look_at_the_help_leaves_the_diagram_where_it_was_scrolled() -> None:
     async with running(scenario("storm"), SIZES["narrow"]) as (app, pilot):
         await do(app, pilot, "travel(40)")

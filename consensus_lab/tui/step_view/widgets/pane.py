@@ -70,6 +70,11 @@ class Pane(ScrollView, can_focus=True, inherit_bindings=False):
         if self._shown is not None:
             self.show(*self._shown)
 
+    def watch_show_vertical_scrollbar(self) -> None:
+        """Textual moves a scrollbar only while it is shown, but a pane may have scrolled before it got one."""
+        if self.show_vertical_scrollbar:
+            self.vertical_scrollbar.position = self.scroll_y
+
     def _replace_lines(self, lines: Sequence[Line], width: int) -> None:
         """Take these new lines, and repaint those in sight that have changed."""
         old_lines = self.lines
