@@ -238,7 +238,8 @@ async def test_a_teachers_lesson_with_its_own_protocol_runs_on_the_learners_rule
         assert "Your rule fails a test" in await learner.run(still_faulty)
         await learner.press("escape", "f")
         assert learner.screen.projector.film.slides[-1].scene.alarm, "the faulty rule does its harm again"
-        assert "mine with your rules" in await learner.press("n", "enter")
+        assert "step 2 of 2" in await learner.press("n"), "the exercise that no step names comes last"
+        assert "mine with your rules" in await learner.press("escape", "n", "enter")
 
 
 @pytest.mark.soak_only(ci_runs="test_only_the_tests_give_a_verdict_and_it_holds_only_for_the_text_that_they_ran")
