@@ -23,6 +23,7 @@ from consensus_lab.tui.course.prose import paragraph, verbatim
 from consensus_lab.tui.keys import Groups, Key
 from consensus_lab.tui.live.board import HURRY, MOST_BEHIND, LiveBoard
 from consensus_lab.tui.live.run import LiveRun
+from consensus_lab.tui.shell import Shell
 from consensus_lab.zookeeper.teaching.own_server.blame import summary_of, with_suspects
 from consensus_lab.zookeeper.teaching.own_server.parts import LOCK_RULES, REPEATED, RULES, ServerPart
 from consensus_lab.zookeeper.teaching.own_server.written import OwnRules, WrittenRule, unit_with
@@ -92,6 +93,7 @@ class GuideScreen(SheetScreen):
         Binding("up", "scroll(-1)"),
         Binding("down", "scroll(1)"),
     ]
+    app: Shell
 
     def __init__(self, state: VisitState) -> None:
         super().__init__()
