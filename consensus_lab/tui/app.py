@@ -11,6 +11,7 @@ import asyncio
 from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property, partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from rich.text import Text
@@ -65,7 +66,8 @@ class SteppingApp(Shell):
     and a lecture's slides are pushed above that place, so closing them returns to the run.
     """
 
-    CSS_PATH = "stepping.tcss"
+    # Textual would look for a relative path beside each subclass's module.
+    CSS_PATH = Path(__file__).with_name("stepping.tcss")
     BINDINGS = [palette_binding()]
     talk: Talk | None
 

@@ -9,7 +9,8 @@ import pytest
 
 from consensus_lab.language.catalogue import speaking
 from consensus_lab.tui.request import sheets
-from consensus_lab.tui.request.screen import FollowApp, RequestScreen
+from consensus_lab.tui.request.app import FollowApp
+from consensus_lab.tui.request.screen import RequestScreen
 from consensus_lab.zookeeper.teaching.requests.journeys import EXAMPLE, RecordedRequests, example
 from tests.tui.screens import on_screen, screen_text
 

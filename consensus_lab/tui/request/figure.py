@@ -9,7 +9,7 @@ from consensus_lab.board.slide import Slide
 from consensus_lab.board.terminal import Span, draw_picture
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetOverlay
-from consensus_lab.tui.request.screen import ALL, OneScreenApp
+from consensus_lab.tui.request.screen import ALL
 
 WIDEST = 110
 TALLEST = 30
@@ -109,10 +109,3 @@ class FigureScreen(SheetOverlay):
     def on_canvas_picked(self, event: Canvas.Picked) -> None:
         if isinstance(event.what, int):
             self.figure.switch(event.what)
-
-
-class FigureApp(OneScreenApp):
-    """The app of `zk inside`."""
-
-    def __init__(self, figure: Figure) -> None:
-        super().__init__(FigureScreen(figure))

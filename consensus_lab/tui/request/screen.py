@@ -8,12 +8,10 @@ from math import inf
 from textual.binding import Binding
 
 from consensus_lab.board.text import printable
-from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.sentences import tr
 from consensus_lab.presentation.journey import Journey, Journeys
 from consensus_lab.tui.board.sheet import Canvas, Sheet, SheetOverlay
 from consensus_lab.tui.request import sheets
-from consensus_lab.tui.textual_fixes import KeysInOrder
 
 POLL_SECONDS = 0.5  # how often the screen looks for new requests
 REST = 4  # after a read, the screen waits at least so many times as long as that has taken
@@ -200,31 +198,3 @@ class RequestScreen(SheetOverlay):
     def on_canvas_picked(self, event: Canvas.Picked) -> None:
         if isinstance(event.what, int):
             self.action_enter(event.what)
-
-
-class OneScreenApp(KeysInOrder):
-    """An app that shows one screen in the user's theme, and ends with it."""
-
-    ENABLE_COMMAND_PALETTE = False
-
-    def __init__(self, only_screen: SheetOverlay) -> None:
-        super().__init__()
-        self._only_screen = only_screen
-        theme = Preferences.of_user().get("theme")
-        if isinstance(theme, str) and theme in self.available_themes:
-            self.theme = theme
-
-    def on_mount(self) -> None:
-        self.push_screen(self._only_screen, lambda _: self.exit())
-
-    def show(self) -> None:
-        self._only_screen.draw()
-
-
-class FollowApp(OneScreenApp):
-    """The app of `zk follow`, which has only a `RequestScreen`."""
-
-    def __init__(self, journeys: Journeys) -> None:
-        requests = RequestScreen(journeys)
-        super().__init__(requests)
-        self.requests = requests

@@ -12,7 +12,8 @@ from consensus_lab.language.catalogue import speaking
 from consensus_lab.scenarios.scenario import load_scenario
 from consensus_lab.site.sources import BuildFailed
 from consensus_lab.site.widgets.figures import positions_of
-from consensus_lab.tui.request.figure import Figure, FigureApp, Setting
+from consensus_lab.tui.request.app import FigureApp
+from consensus_lab.tui.request.figure import Figure, Setting
 from consensus_lab.zookeeper.commands import INSIDE_FIGURES, command
 from consensus_lab.zookeeper.teaching.observed.reading import ZooKeeperWorld
 from consensus_lab.zookeeper.teaching.requests.chains import fits_three_chains, three_chains

@@ -1,9 +1,7 @@
 """The apps of the three visits. Each opens its first screen on top of the usual live board."""
 
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from consensus_lab import tui
 from consensus_lab.course.steps.preferences import Preferences
 from consensus_lab.language.sentences import tr
 from consensus_lab.tui.live.app import LiveApp
@@ -21,8 +19,6 @@ class VisitApp(LiveApp):
 
     With a `contest`, the visit is about the learner's lock, and the app ends with it.
     """
-
-    CSS_PATH = str(Path(tui.__file__).with_name("stepping.tcss"))  # Textual would look for it beside this module.
 
     def __init__(
         self, servers: Servers, executor: ThreadPoolExecutor, preferences: Preferences, contest: Contest | None = None

@@ -70,12 +70,12 @@ async def test_the_learners_lock_changes_hands_on_the_learners_servers(tmp_path:
         doubtful = with_verdicts(
             replace(run.own, written=dict(run.own.written)), succeeds="untested", may_commit="failed"
         )
-        await visitor.app.push_screen(LastScreen(run._replace(own=doubtful), suspects=[]))
+        await visitor.app.push_screen(LastScreen(visitor.app.state, run._replace(own=doubtful), suspects=[]))
         await visitor.until(lambda: "Enter: repair rule may_commit" in visitor.text)
         await visitor.app.pop_screen()
 
         untested = with_verdicts(doubtful, succeeds="untested", may_commit="passed")
-        await visitor.app.push_screen(LastScreen(run._replace(own=untested), suspects=[]))
+        await visitor.app.push_screen(LastScreen(visitor.app.state, run._replace(own=untested), suspects=[]))
         await visitor.until(lambda: "Enter: test rule succeeds" in visitor.text)
         await visitor.app.pop_screen()
 
