@@ -14,7 +14,7 @@ def help_dialog(groups: Groups, signs: Sequence[tuple[str | Text, str]] = ()) ->
     """List the keys of a view by their purpose, and then its `signs`, which are the marks in its pictures."""
     table = Table.grid(padding=(0, 2))
     table.add_column(no_wrap=True, justify="right")
-    table.add_column()
+    table.add_column(overflow="fold")  # For rich, a Chinese sentence is one long word, which it would cut short.
     for title, keys in groups.items():
         table.add_row("", Text(tr(title), "bold italic"))
         for key in keys:

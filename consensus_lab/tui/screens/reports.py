@@ -43,6 +43,9 @@ def invariants_dialog(world: World, failures: Sequence[FailedInvariant], colours
     violations = {violation.invariant.name: violation for violation in world.violations()}
     failures_by_name = {failure.name: failure for failure in failures}
     table = Table.grid(padding=(0, 1))
+    table.add_column()
+    table.add_column()
+    table.add_column(overflow="fold")  # For rich, a Chinese sentence is one long word, which it would cut short.
     for invariant in world.cast.invariants:
         name = Text(invariant.name, "bold")
         claim = Text(translated(invariant.sentence))
