@@ -24,6 +24,7 @@ from consensus_lab.grading.credit.signed_log import Orders, signed_events
 from consensus_lab.grading.runner import full_disk
 from consensus_lab.grading.runner.events import STOPPED, Ending, Events
 from consensus_lab.grading.runner.launcher import surroundings
+from consensus_lab.grading.runner.process_limits import SPAN_BY_THE_CLOCK
 from consensus_lab.grading.workbook import Workbook
 from consensus_lab.installation import python_command
 from consensus_lab.language.sentences import tr
@@ -48,6 +49,10 @@ NO_ROOM = "it cannot write its files in {folder}; is the disk full?"
 NOT_BEGUN = "not judged: pytest ended before the first test ({output})"
 FRAME = re.compile(r'\s*File "(?P<file>.*)", line (?P<line>\d+) in (?P<rule>\w+)')
 """Matches one line of a stack as `faulthandler` writes it."""
+BY_THE_CLOCK = "Timeout"
+"""Its report begins with this word if the wall clock has ended the process, as on Windows, and not the CPU time."""
+STACK_HEADING = "(most recent call first):"
+"""That report has the stack of each thread below such a heading. The main thread comes last."""
 
 
 class GradingStopped(Exception):
@@ -141,6 +146,9 @@ class ChildProcesses:
             return no_room
         if not has_exited:
             return Ending("unjudged", tr(STARVED, seconds=SILENCE))
+        if stack.startswith(BY_THE_CLOCK) and self.events.interrupted not in self._retried:
+            # A machine that stalls looks like a call that hangs. Only the call will hang in the same test again.
+            return Ending("unjudged", tr(STARVED, seconds=SPAN_BY_THE_CLOCK))
         if stack:
             return Ending("fail", self._describe_hang(stack), cut_short=True)
         if process.returncode == KILLED_CODE:
@@ -274,16 +282,22 @@ class ChildProcesses:
             self.events.end(remaining, Ending("fail", tr(NOT_RUN), is_skipped=True))
 
     def _describe_hang(self, stack: str) -> str:
-        """Say where the process hung: in the innermost frame of the student's file, or else in the innermost of all."""
-        places = []
-        for line in stack.splitlines():  # The innermost frame comes first.
-            frame = FRAME.match(line)
-            if frame:
-                places.append(f"{frame['rule']} ({frame['file']}, line {frame['line']})")
-        in_students_file = [place for place in places if f"({self.book.exercise}," in place]
-        candidates = in_students_file or places
+        """Say where the process hung: in the innermost frame of the student's file, or else in the main thread's."""
+        in_students_file = [place for place in _places_in(stack) if f"({self.book.exercise}," in place]
+        _, _, main_thread = stack.rpartition(STACK_HEADING)
+        candidates = in_students_file or _places_in(main_thread)
         rule = candidates[0] if candidates else tr("a rule")
         return tr("{rule} calls something that does not return; does it count forever?", rule=rule)
+
+
+def _places_in(stack: str) -> list[str]:
+    """The function, the file and the line of each frame. The innermost one comes first."""
+    places = []
+    for line in stack.splitlines():
+        frame = FRAME.match(line)
+        if frame:
+            places.append(f"{frame['rule']} ({frame['file']}, line {frame['line']})")
+    return places
 
 
 def prepare_tests(file: Path, text: str) -> list[str]:

@@ -3,7 +3,7 @@
 `user_code.time_limit` stops a loop in Python. It cannot stop a single call into C that never returns, such as
 ``10**10**10``, or a loop that fills the memory. The systems differ in what they offer against those:
 
-- Windows cannot limit CPU time, so wall-clock time is limited instead.
+- Windows cannot limit CPU time, so wall-clock time is limited instead. A test fails only if it exceeds that twice.
 - Only Linux limits the memory. Elsewhere a rule can take as much as it gets in the second before it is stopped.
 - In a browser the worker limits the memory, and the page ends a worker that is stuck.
 """

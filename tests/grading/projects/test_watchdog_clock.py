@@ -1,12 +1,31 @@
 """On a busy machine Linux charges a process more than `time.process_time` shows. A long grading must survive that."""
 
+import subprocess
 import sys
 import time
+from types import SimpleNamespace
 
 import pytest
 
 from consensus_lab.grading.pictures.failures import PATIENCE
 from consensus_lab.grading.runner import process_limits
+from consensus_lab.grading.runner.child_process import ChildProcesses
+
+HANGING = """
+import faulthandler, threading
+def hang():
+    faulthandler.dump_traceback()
+threading.Thread(target=threading.Event().wait, daemon=True).start()
+hang()
+"""
+
+
+def test_a_hang_outside_the_students_file_is_not_blamed_on_another_thread():
+    """On Windows the watchdog reports all threads, among them the one that keeps the time."""
+    stack = subprocess.run([sys.executable, "-c", HANGING], capture_output=True, text=True, check=True).stderr
+    processes = SimpleNamespace(book=SimpleNamespace(exercise="exercise.py"))
+    assert "threading.py" in stack
+    assert ChildProcesses._describe_hang(processes, stack).startswith("hang (<string>, line 4)")
 
 
 @pytest.mark.skipif(sys.platform != "linux", reason="the second clock is Linux's")

@@ -85,14 +85,34 @@ def test_every_test_with_a_real_server_is_marked(lesson: str):
     assert all("server=True" in mark for mark in marks)
 
 
-def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(tmp_path: Path):
-    """The limit is shortened when Python starts, because the watchdog is set before the student's file is loaded."""
+def graded_in_a_hurry(tmp_path: Path, rule: str) -> tuple[int, str, dict[str, Any]]:
+    """Grade this `send_request` on Windows, whose watchdog is set before the student's file is loaded."""
     (system := tmp_path / "windows").mkdir()
     simulation = (Path(__file__).parent / "windows" / "sitecustomize.py").read_text("utf-8")
     (system / "sitecustomize.py").write_text(simulation + IN_A_HURRY, "utf-8")
-    rule = "    def send_request(self, *given):\n        __import__('threading').Event().wait()\n"
     head = '"""Lesson 00_ping"""\n' + find_lesson("00").read("solution.py")
-    code, said, _ = graded(str(system), tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
+    return graded(str(system), tmp_path, f"{head}\nclass SendingCaller(SendingCaller):\n{rule}", "1")
+
+
+def test_on_windows_a_machine_that_stalls_once_costs_no_points(tmp_path: Path):
+    """There the watchdog follows the wall clock, so it cannot tell a stalled machine from an endless call."""
+    mark = str(tmp_path / "has stalled")
+    rule = f"""
+    def send_request(self, seat, ctx):
+        import os, threading
+        if not os.path.exists({mark!r}):
+            os.mkdir({mark!r})
+            threading.Event().wait()
+        ctx.send(self.server, Request(seat))
+"""
+    code, said, report = graded_in_a_hurry(tmp_path, rule)
+    assert Path(mark).exists()
+    assert (code, report["status"]) == (0, "pass"), said
+
+
+def test_on_windows_an_endless_call_fails_and_the_report_quotes_for_its_shells(tmp_path: Path):
+    rule = "    def send_request(self, *given):\n        __import__('threading').Event().wait()\n"
+    code, said, _ = graded_in_a_hurry(tmp_path, rule)
     assert code == 1
     assert "calls something that does not return" in said
     assert 'consensus-lab grade "my answers.py" 1 --again' in said
